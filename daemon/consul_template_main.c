@@ -44,9 +44,15 @@ static int read_all(
     int rc = ct_read_environment(s, r->variables, reterr);
 
     for (const struct ct_value *v = r->flags.top.values[CT_CONFIG]; v != NULL; v = v->next) {
-        rc = rc < 0 ? rc : ct_read_path(s, v->text, reterr);
+        if (rc < 0) {
+            return rc;
+        }
+        rc = ct_read_path(s, v->text, reterr);
     }
-    rc = rc < 0 ? rc : ct_read_flags(s, r->argv, reterr);
+    if (rc < 0) {
+        return rc;
+    }
+    rc = ct_read_flags(s, r->argv, reterr);
     if (rc == 0 && s->n_templates == 0 && !ct_has_program(&s->top) &&
         s->top.values[CT_CONFIG] == NULL) {
         return err_set(reterr, -EINVAL, "there is nothing to do: give -template or -config");
@@ -54,7 +60,10 @@ static int read_all(
     if (rc == 0 && r->has_started && ct_has_program(&s->top) != ct_has_program(&r->first.top)) {
         return err_set(reterr, -EINVAL, "exec begins and ends only with a restart of " NAME);
     }
-    return rc < 0 ? rc : ct_make_services(s, ret, reterr);
+    if (rc < 0) {
+        return rc;
+    }
+    return ct_make_services(s, ret, reterr);
 }
 
 static void apply(struct run *r, const struct ct_block *top)

@@ -78,7 +78,10 @@ static int read_text(const struct options *o, struct strbuf *out, struct err *re
     _cleanup_strbuf_ struct strbuf saved = {0};
     int rc = access(path, F_OK) == 0 ? file_read(path, INI_BYTES_MAX, &saved, reterr) : 0;
 
-    return rc == 0 ? saved_text_read_utf8(strbuf_bytes(&saved), path, out, reterr) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return saved_text_read_utf8(strbuf_bytes(&saved), path, out, reterr);
 }
 
 bool join_flags_change(const struct join_flags *f, enum option_id id)

@@ -43,7 +43,10 @@ static int by_node(const void *a, const void *b)
     const struct catalog_instance *x = a, *y = b;
     int order = strcmp(x->node, y->node);
 
-    order = order != 0 ? order : strcmp(x->id, y->id);
+    if (order != 0) {
+        return order;
+    }
+    order = strcmp(x->id, y->id);
     return order != 0 ? order : strcmp(x->service, y->service);
 }
 

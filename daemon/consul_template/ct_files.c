@@ -155,12 +155,17 @@ int ct_read_path(struct ct_settings *s, const char *path, struct err *reterr)
 
     if (n < 0) {
         rc = file_read(path, HCL_TEXT_MAX, &text, reterr);
-        return rc < 0 ? rc : ct_read_text(s, path, strbuf_bytes(&text), reterr);
+        if (rc < 0) {
+            return rc;
+        }
+        return ct_read_text(s, path, strbuf_bytes(&text), reterr);
     }
     for (int i = 0; i < n; i++) {
         _cleanup_free_ char *inner = xasprintf("%s/%s", path, entries[i]->d_name);
 
-        rc = rc < 0 ? rc : ct_read_path(s, inner, reterr);
+        if (rc >= 0) {
+            rc = ct_read_path(s, inner, reterr);
+        }
         free(entries[i]);
     }
     return rc;

@@ -218,18 +218,34 @@ static struct service *find_service(const struct maker *m)
     return s;
 }
 
+/* Adds the settings of a template block to the service that the block belongs to. */
+static int add_block(const struct maker *m)
+{
+    struct service *service = find_service(m);
+    int rc = add_times(m, service);
+
+    digest_settings(service, m->b);
+    if (rc < 0) {
+        return rc;
+    }
+    rc = add_verify(m, service);
+    if (rc < 0) {
+        return rc;
+    }
+    rc = add_rollout(m, service);
+    if (rc < 0) {
+        return rc;
+    }
+    return add_file(m, service);
+}
+
 int ct_make_services(const struct ct_settings *s, struct services_config *ret, struct err *reterr)
 {
     *ret = (struct services_config){0};
     for (size_t i = 0; i < s->n_templates; i++) {
         const struct maker m = {&s->top, &s->templates[i], ret, reterr};
-        struct service *service = find_service(&m);
-        int rc = add_times(&m, service);
+        const int rc = add_block(&m);
 
-        digest_settings(service, m.b);
-        rc = rc < 0 ? rc : add_verify(&m, service);
-        rc = rc < 0 ? rc : add_rollout(&m, service);
-        rc = rc < 0 ? rc : add_file(&m, service);
         if (rc < 0) {
             services_config_deinit(ret);
             return rc;

@@ -161,11 +161,12 @@ static int set(struct options *o, const struct tree_entry *items, size_t n, cons
     if (id == OPT_END || id == OPT_CONFIG_FILE) {
         int rc = etcd_option_check(flag, strbuf_cstr(&value), origin, reterr);
 
-        return rc != 0
-            ? MIN(rc, 0)
-            : err_set(reterr, -EINVAL,
-                  "%s: unknown key; check its name and its indentation (decreed --help lists all)",
-                  origin);
+        if (rc != 0) {
+            return MIN(rc, 0);
+        }
+        return err_set(reterr, -EINVAL,
+            "%s: unknown key; check its name and its indentation (decreed --help lists all)",
+            origin);
     }
     translated = translate(id, strbuf_cstr(&value));
     return translated != NULL ? option_set(o, id, translated, origin, reterr) : 0;

@@ -132,7 +132,9 @@ static int run(struct process *p, const struct gateway_options *o, struct err *r
         p->gateway.client = p->login.client;
         p->gateway.state_fd = state_fd;
         rc = p->program->start(&p->gateway, reterr);
-        rc = rc < 0 ? rc : gateway_sockets_open(o, "listen-metrics", SOCK_STREAM, &metrics, reterr);
+        if (rc >= 0) {
+            rc = gateway_sockets_open(o, "listen-metrics", SOCK_STREAM, &metrics, reterr);
+        }
         if (rc == 0) {
             serve(p, &metrics);
         }
@@ -174,8 +176,12 @@ int gateway_main(const struct gateway_program *program, void *data, int argc, ch
     log_open();
     gateway_options_init(&o, program->name, program->options);
     rc = gateway_options_read(&o, argc, argv, &e);
-    rc = rc != 0 ? rc : prepare_process(&o, &e);
-    rc = rc != 0 ? rc : run(&p, &o, &e);
+    if (rc == 0) {
+        rc = prepare_process(&o, &e);
+    }
+    if (rc == 0) {
+        rc = run(&p, &o, &e);
+    }
     if (rc < 0) {
         log_error("cannot start: %s", e.text);
         return notify_failure(rc, e.text, EXIT_CANNOT_START);

@@ -213,7 +213,10 @@ static int read_file(struct gateway_options *o, const char *path, struct err *re
     _cleanup_free_ int *lines = xcalloc(o->n, sizeof(*lines));
     int rc = file_read(path, INI_BYTES_MAX, &saved, reterr);
 
-    rc = rc < 0 ? rc : ini_init(&ini, path, strbuf_bytes(&saved), reterr);
+    if (rc < 0) {
+        return rc;
+    }
+    rc = ini_init(&ini, path, strbuf_bytes(&saved), reterr);
     while (rc >= 0 && (rc = ini_next(&ini, reterr)) > 0) {
         rc = rc == INI_PAIR ? read_pair(o, &ini, lines, reterr)
                             : err_set(reterr, -EINVAL, "%s:%d: sections are not used: remove [%s]",

@@ -39,7 +39,10 @@ static int open_stream(const char *text, struct err *reterr)
     if (rc == 0 && listen(s.fd, SOMAXCONN) < 0) {
         return err_because(reterr, -errno, "cannot listen on %s", text);
     }
-    return rc < 0 ? rc : TAKE_FD(s.fd);
+    if (rc < 0) {
+        return rc;
+    }
+    return TAKE_FD(s.fd);
 }
 
 static int open_datagram(const char *text, const struct address *a, struct err *reterr)

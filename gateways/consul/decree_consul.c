@@ -69,8 +69,14 @@ static int start(struct gateway *g, struct err *reterr)
             "all users of this host would reach the unix socket: name http:// or https:// URLs");
         return gateway_option_blame(g->options, "endpoints", reterr);
     }
-    rc = rc < 0 ? rc : start_dns(c, g, reterr);
-    rc = rc < 0 ? rc : gateway_sockets_open(g->options, "listen", SOCK_STREAM, &sockets, reterr);
+    if (rc < 0) {
+        return rc;
+    }
+    rc = start_dns(c, g, reterr);
+    if (rc < 0) {
+        return rc;
+    }
+    rc = gateway_sockets_open(g->options, "listen", SOCK_STREAM, &sockets, reterr);
     if (rc < 0) {
         return rc;
     }

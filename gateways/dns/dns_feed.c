@@ -125,7 +125,9 @@ static void restore(struct dns_feed *f, int state_fd, const char *file)
     _cleanup_strbuf_ struct strbuf saved = {0};
     int rc = file_read_at(state_fd, file, SAVER_BYTES_MAX, &saved, NULL);
 
-    rc = rc < 0 ? rc : mirror_restore(f->mirror, strbuf_bytes(&saved));
+    if (rc >= 0) {
+        rc = mirror_restore(f->mirror, strbuf_bytes(&saved));
+    }
     if (rc < 0 && rc != -ENOENT) {
         log_warn("cannot use the saved keys, and waits for the store: %s: %s", file, strerror(-rc));
     }

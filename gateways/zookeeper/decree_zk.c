@@ -98,7 +98,10 @@ static int start(struct gateway *g, struct err *reterr)
     if (rc == 0 && zk_prefix_check(prefix, reterr) < 0) {
         return gateway_option_blame(g->options, "prefix", reterr);
     }
-    rc = rc < 0 ? rc : gateway_sockets_open(g->options, "listen", SOCK_STREAM, &sockets, reterr);
+    if (rc < 0) {
+        return rc;
+    }
+    rc = gateway_sockets_open(g->options, "listen", SOCK_STREAM, &sockets, reterr);
     if (rc < 0) {
         return rc;
     }

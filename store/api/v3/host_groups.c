@@ -262,7 +262,10 @@ int host_groups_join(struct store *store, const struct joining_host *h, struct a
         return 0;
     }
     err = list_groups(a, t, host, is_registered, groups, reterr);
-    err = err != 0 ? err : membership_read(store, host, arena, &m);
+    if (err != 0) {
+        return err;
+    }
+    err = membership_read(store, host, arena, &m);
     if (err != 0) {
         return err;
     }
