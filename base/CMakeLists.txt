@@ -4,7 +4,8 @@ decree_library(base
     SOURCES
         alloc.c arena.c buf.c bytes.c err.c grpc.c hmap.c log.c log_journal.c release.c
         text/base64.c text/codec.c text/crc32c.c text/duration.c text/quantity.c text/str_list.c text/suggest.c
-        text/escape.c text/ini_file.c text/long_numbers.c text/numbering.c text/saved_text.c
+        text/escape.c text/ini_file.c text/long_numbers.c text/name_map.c text/name_set.c
+        text/numbering.c text/saved_text.c
         os/address.c os/backoff.c os/bound_socket.c os/buggify.c os/diff.c os/file.c os/kept_lines.c
         os/shell_word.c os/thread.c
         tls/host_cas.c tls/joining.c
@@ -58,6 +59,7 @@ decree_unit_test(catalog_records LIBS decree_catalog)
 decree_unit_test(duration LIBS decree_base)
 decree_unit_test(kept_lines LIBS decree_base)
 decree_unit_test(log LIBS decree_base)
+decree_unit_test(names LIBS decree_base)
 decree_unit_test(seal LIBS decree_cert)
 decree_unit_test(tls LIBS decree_tls PkgConfig::SSL PkgConfig::CRYPTO)
 decree_fuzzer(address LIBS decree_base)

@@ -2,6 +2,7 @@
 #include "fleet_json.h"
 
 #include "base64.h"
+#include "name_map.h"
 
 static char *copy_text(struct arena *a, const json_t *string)
 {
@@ -170,20 +171,13 @@ json_t *bytes_json(struct bytes bytes)
 
 char *names_brief(const json_t *names)
 {
-    enum { NAMES_BYTES_MAX = 30 };
     const size_t n = json_array_size(names);
-    struct strbuf text = {0};
-    size_t i = 0;
+    const char *first[NAMES_SHOWN_MAX] = {0};
 
-    for (; i < n && (text.len < NAMES_BYTES_MAX / 2 || (i == n - 1 && text.len < NAMES_BYTES_MAX));
-         i++) {
-        strbuf_printf(
-            &text, "%s%s", i > 0 ? ", " : "", json_string_value(json_array_get(names, i)));
+    for (size_t i = 0; i < n && i < NAMES_SHOWN_MAX; i++) {
+        first[i] = json_string_value(json_array_get(names, i));
     }
-    if (i < n) {
-        strbuf_printf(&text, " and %zu more", n - i);
-    }
-    return strbuf_take_cstr(&text);
+    return names_shorten(first, n);
 }
 
 char *texts_brief(struct texts names)
