@@ -278,8 +278,7 @@ static void show_sources(struct apply *a)
     const struct site_sources from = apply_sources(a, &a->change.site);
     json_auto_t *seen = json_object();
 
-    json_decref(a->answers.told_causes);
-    a->answers.told_causes = json_object();
+    name_set_deinit(&a->answers.told_causes);
     for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
         for (size_t i = 0; i < h->answer.n_lines && json_object_size(seen) < SOURCES_MAX; i++) {
             const struct plan_line *line = &h->answer.lines[i];
@@ -293,8 +292,7 @@ static void show_sources(struct apply *a)
             message = site_message_make(&from, cause);
             if (field_count(message, "line") != 0) {
                 apply_result_tell(&a->result, &from, SITE_ERROR, bytes_str(line->reason.cause));
-                json_object_set_new_nocheck(
-                    a->answers.told_causes, line->reason.cause, json_true());
+                name_set_add(&a->answers.told_causes, line->reason.cause);
             }
         }
     }

@@ -335,7 +335,7 @@ static void look_at_gate(struct shell *s)
 static void take_hidden_losses(struct apply *a)
 {
     host_table_for_each (h, a->turns.all) {
-        if (json_object_get(a->plan.answering, h->candidate.host) == NULL) {
+        if (!name_set_has(&a->plan.answering, h->candidate.host)) {
             coordinator_take_loss(&a->turns, h, clock_boot_ms());
         }
     }
@@ -350,7 +350,7 @@ static int take_answers(struct shell *s, uint64_t deadline_ms)
     v3_for_each (event, events) {
         take_event(s, event);
     }
-    if (s->a->plan.answering != NULL) {
+    if (s->a->plan.lacks_deletions) {
         take_hidden_losses(s->a);
     }
     return r;

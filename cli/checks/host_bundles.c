@@ -9,6 +9,12 @@ struct section_text {
     bool is_personal;
 };
 
+/* The sections that only some hosts have, for one of these hosts. */
+struct own_sections {
+    size_t *positions; /* owned; in `sections` of struct host_bundles */
+    size_t n;
+};
+
 /* ---- the files of the group ---- */
 
 /* The position of the first file from this path on. The files are sorted. */
@@ -76,12 +82,16 @@ static int compare_line(const void *line, const void *section)
     return *(const int *)line - ((const struct section_text *)section)->line;
 }
 
-static json_t *sections_of(struct host_bundles *all, const char *host)
+/* Adds the host if it is new. The result is valid until the next call. */
+static struct own_sections *sections_of(struct host_bundles *all, const char *host)
 {
-    if (json_object_get(all->by_host, host) == NULL) {
-        (void)json_object_set_new_nocheck(all->by_host, host, json_array());
+    size_t n_hosts = all->hosts.n;
+    const size_t position = name_set_add(&all->hosts, host);
+
+    if (position == n_hosts) {
+        LIST_ADD(all->own, n_hosts) = (struct own_sections){0};
     }
-    return json_object_get(all->by_host, host);
+    return &all->own[position];
 }
 
 /* Empty if all hosts have the section. */
@@ -117,11 +127,11 @@ static void add_file(struct host_bundles *all, const struct service_file *f, boo
     const bool is_first = may_cut && f->purpose == PURPOSE_SECTION && !section->is_personal;
 
     for (size_t i = 0; i < hosts.n; i++) {
-        json_t *positions = sections_of(all, hosts.items[i]);
+        struct own_sections *own = sections_of(all, hosts.items[i]);
 
         if (is_first) {
             section->is_personal = true;
-            (void)json_array_append_new(positions, json_integer(section - all->sections));
+            LIST_ADD(own->positions, own->n) = (size_t)(section - all->sections);
         }
     }
     for (size_t i = 0; i < f->hosts.with_copy.n; i++) {
@@ -129,14 +139,14 @@ static void add_file(struct host_bundles *all, const struct service_file *f, boo
     }
 }
 
-json_t *host_bundles_names(struct host_bundles *all)
+const struct name_set *host_bundles_names(struct host_bundles *all)
 {
     bool may_cut;
 
-    if (all->by_host != NULL) {
-        return all->by_host;
+    if (all->is_split) {
+        return &all->hosts;
     }
-    all->by_host = json_object();
+    all->is_split = true;
     split(all, all->group->texts[find_definition(all)].text);
     may_cut = has_found_all_sections(all);
     for (size_t i = 0; i < all->s->n_files; i++) {
@@ -147,7 +157,7 @@ json_t *host_bundles_names(struct host_bundles *all)
             LIST_ADD(all->shared, all->n_shared) = i;
         }
     }
-    return all->by_host;
+    return &all->hosts;
 }
 
 /* ---- a host ---- */
@@ -157,17 +167,15 @@ static int compare_positions(const void *a, const void *b)
     return (*(const size_t *)a > *(const size_t *)b) - (*(const size_t *)a < *(const size_t *)b);
 }
 
-static void write_definition(struct host_bundles *all, const json_t *own)
+static void write_definition(struct host_bundles *all, struct own_sections own)
 {
-    const size_t n = all->n_shared + json_array_size(own);
+    const size_t n = all->n_shared + own.n;
     _cleanup_free_ size_t *positions = xcalloc(n + 1, sizeof(*positions));
     struct strbuf *text = &all->definition;
     int line = 1;
 
     for (size_t i = 0; i < n; i++) {
-        positions[i] = i < all->n_shared
-            ? all->shared[i]
-            : (size_t)json_integer_value(json_array_get(own, i - all->n_shared));
+        positions[i] = i < all->n_shared ? all->shared[i] : own.positions[i - all->n_shared];
     }
     qsort(positions, n, sizeof(*positions), compare_positions);
     strbuf_clear(text);
@@ -196,9 +204,13 @@ struct config_bundle host_bundles_get(struct host_bundles *all, const char *host
 {
     const struct site_group *g = all->group;
     _cleanup_free_ char *own = xasprintf(OWN "%s", host), *below = xasprintf("%s/", own);
-    size_t n;
+    size_t n, position;
 
-    write_definition(all, json_object_get(host_bundles_names(all), host));
+    if (name_set_find(host_bundles_names(all), host, &position)) {
+        write_definition(all, all->own[position]);
+    } else {
+        write_definition(all, (struct own_sections){0});
+    }
     if (all->texts == NULL) {
         all->texts = xcalloc(g->n_texts, sizeof(*all->texts));
     }
@@ -211,7 +223,11 @@ struct config_bundle host_bundles_get(struct host_bundles *all, const char *host
 
 void host_bundles_deinit(struct host_bundles *all)
 {
-    json_decref(all->by_host);
+    for (size_t i = 0; i < all->hosts.n; i++) {
+        free(all->own[i].positions);
+    }
+    free(all->own);
+    name_set_deinit(&all->hosts);
     free(all->sections);
     free(all->shared);
     free(all->texts);

@@ -4,6 +4,7 @@
 #ifndef DECREE_CLI_HOST_BUNDLES_H
 #define DECREE_CLI_HOST_BUNDLES_H
 
+#include "name_set.h"
 #include "services_config.h"
 #include "site.h"
 
@@ -14,7 +15,9 @@ struct host_bundles {
     const struct service *s; /* as loaded for any host */
 
     /* Private. */
-    json_t *by_host; /* {HOST: [the positions of its sections]}; NULL until the first call */
+    bool is_split; /* the first call has filled the following members */
+    struct name_set hosts;
+    struct own_sections *own; /* own[i] belongs to hosts.items[i] */
     struct section_text *sections;
     size_t n_sections;
     size_t *shared; /* the positions of the sections for all hosts */
@@ -23,8 +26,8 @@ struct host_bundles {
     struct strbuf definition;  /* likewise */
 };
 
-/* Its keys are the hosts with their own sections or copies in this service. Borrowed. */
-json_t *host_bundles_names(struct host_bundles *all);
+/* Returns the hosts with their own sections or copies in this service. `all` owns the set. */
+const struct name_set *host_bundles_names(struct host_bundles *all);
 /* Valid until the next call. The lines of the service's file keep their numbers. */
 struct config_bundle host_bundles_get(struct host_bundles *all, const char *host);
 void host_bundles_deinit(struct host_bundles *all);

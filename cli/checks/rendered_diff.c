@@ -6,7 +6,7 @@
 #include "escape.h"
 #include "host_files.h"
 #include "made_up_catalog.h"
-#include "progress.h"
+#include "name_map.h"
 #include "replace.h"
 #include "scope.h"
 #include "service_diff.h"
@@ -15,9 +15,9 @@
 struct comparison {
     struct offline older, newer;
     struct strbuf marks;
-    json_t *diffs;               /* borrowed */
-    json_t *distinct;            /* the same rows, by what makes them distinct */
-    json_t *mistakes, *warnings; /* {TEXT: [HOST, …]} */
+    json_t *diffs;                      /* borrowed */
+    json_t *distinct;                   /* the same rows, by what makes them distinct */
+    struct name_map mistakes, warnings; /* the hosts of each message */
     size_t n_files;
 
     /* Of the current host. */
@@ -35,12 +35,12 @@ static const char *name_of(const struct comparison *c)
 /* ---- failures ---- */
 
 static void add_message(
-    const struct comparison *c, json_t *messages, const char *context, const char *text)
+    const struct comparison *c, struct name_map *messages, const char *context, const char *text)
 {
     _cleanup_free_ char *whole = xasprintf("%s%s", context, text),
                         *line = text_escaped(bytes_str(whole));
 
-    names_add(messages, line, name_of(c));
+    name_map_add(messages, line, name_of(c));
 }
 
 /* A group alone may lack the values that each of its hosts has in a file of its own. */
@@ -56,19 +56,19 @@ static void report_failures(struct comparison *c)
 
     for (size_t i = 0; i < before->n; i++) {
         add_message(
-            c, c->warnings, "in the old site: ", (const char *)before->entries[i].value.data);
+            c, &c->warnings, "in the old site: ", (const char *)before->entries[i].value.data);
     }
     for (size_t i = 0; i < after->n; i++) {
         const char *text = (const char *)after->entries[i].value.data;
 
         if (after->entries[i].is_skipped || may_lack_values(&c->newer)) {
-            add_message(c, c->warnings, "not compared: ", text);
+            add_message(c, &c->warnings, "not compared: ", text);
         } else {
-            add_message(c, c->mistakes, "", text);
+            add_message(c, &c->mistakes, "", text);
         }
     }
     for (size_t i = 0; i < c->after.config.n_faults; i++) {
-        add_message(c, c->mistakes, "", c->after.config.faults[i].text);
+        add_message(c, &c->mistakes, "", c->after.config.faults[i].text);
     }
 }
 
@@ -297,14 +297,11 @@ static void note_new_permissions(struct comparison *c, const struct site_group *
     }
 }
 
-static void add_findings(json_t *to, json_t *messages)
+static void add_findings(json_t *to, const struct name_map *messages)
 {
-    const json_t *hosts;
-    const char *text;
-
-    json_object_foreach(messages, text, hosts)
-    {
-        _cleanup_free_ char *names = names_brief(hosts), *line = xasprintf("%s (%s)", text, names);
+    for (size_t i = 0; i < messages->keys.n; i++) {
+        _cleanup_free_ char *names = names_shorten(messages->lists[i].items, messages->lists[i].n);
+        _cleanup_free_ char *line = xasprintf("%s (%s)", messages->keys.items[i], names);
 
         (void)json_object_set_new(to, line, json_true());
     }
@@ -341,21 +338,19 @@ static void compare_all(struct comparison *c, const json_t *hosts, struct findin
     for (size_t i = 0; i < c->newer.site.n_groups; i++) {
         note_new_permissions(c, &c->newer.site.groups[i]);
     }
-    add_findings(f->mistakes, c->mistakes);
-    add_findings(f->warnings, c->warnings);
+    add_findings(f->mistakes, &c->mistakes);
+    add_findings(f->warnings, &c->warnings);
     f->n_files = c->n_files;
 }
 
 struct findings site_diff_rendered(
     const char *older, const struct site_input *input, json_t *ret_diffs, json_t *ret_services)
 {
-    json_auto_t *distinct = json_object(), *mistakes = json_object(), *warnings = json_object();
+    json_auto_t *distinct = json_object();
     struct comparison c = {.older.hides_time = true,
         .newer.hides_time = true,
         .diffs = ret_diffs,
-        .distinct = distinct,
-        .mistakes = mistakes,
-        .warnings = warnings};
+        .distinct = distinct};
     struct findings f = {.mistakes = json_object(), .warnings = json_object()};
     const struct site_input older_input = {older, input->secrets, input->hosts, input->cluster};
     _cleanup_err_ struct err e = {0};
@@ -378,5 +373,7 @@ struct findings site_diff_rendered(
     offline_deinit(&c.older);
     offline_deinit(&c.newer);
     strbuf_deinit(&c.marks);
+    name_map_deinit(&c.mistakes);
+    name_map_deinit(&c.warnings);
     return f;
 }

@@ -279,12 +279,11 @@ static bool try_layers(
 
 static void try_named_hosts(struct offline *o, struct host_bundles *bundles, struct findings *f)
 {
-    json_t *names = host_bundles_names(bundles);
+    const struct name_set *names = host_bundles_names(bundles);
     const char *groups[] = {bundles->s->group};
 
-    for (void *at = json_object_iter(names); at != NULL; at = json_object_iter_next(names, at)) {
-        const struct host_facts host = {
-            .name = json_object_iter_key(at), .groups = groups, .n_groups = 1};
+    for (size_t i = 0; i < names->n; i++) {
+        const struct host_facts host = {.name = names->items[i], .groups = groups, .n_groups = 1};
         _cleanup_err_ struct err e = {0};
 
         if (!try_host(o, bundles, &host, f, &e)) {

@@ -6,6 +6,7 @@
 #include <fnmatch.h>
 
 #include "haproxy_diff.h"
+#include "name_set.h"
 #include "replace.h"
 #include "scope.h"
 #include "secret_keys.h"
@@ -50,9 +51,9 @@ static const char *const trap_texts[] = {
 struct lint {
     struct strbuf *faults; /* of the site; only in site_lint */
     const struct site *site;
-    struct tree traps;    /* by setting, NUL and enum trap; with the place of the value */
-    struct tree settings; /* the keys of values and shapes, without their layers */
-    json_t *lines;        /* an object, for their order without repetitions */
+    struct tree traps;     /* by setting, NUL and enum trap; with the place of the value */
+    struct tree settings;  /* the keys of values and shapes, without their layers */
+    struct name_set lines; /* the warnings in their order, without repetitions */
     const struct service *s;
     const struct service_file *f;
     const char *conf; /* the path of the service's file */
@@ -67,7 +68,7 @@ _printf_(3, 4) static void warn(struct lint *l, struct template_place at, const 
     va_start(ap, format);
     strbuf_vprintf(&line, format, ap);
     va_end(ap);
-    (void)json_object_set_new_nocheck(l->lines, strbuf_cstr(&line), json_true());
+    name_set_add(&l->lines, strbuf_cstr(&line));
 }
 
 /* ---- traps ---- */
@@ -632,21 +633,17 @@ static void check_values_of_urls(struct lint *l, const struct service_file *f)
 
 static void finish(struct lint *l, struct strbuf *out)
 {
-    const json_t *unused;
-    const char *line;
-
-    json_object_foreach(l->lines, line, unused)
-    {
-        strbuf_printf(out, "%s\n", line);
+    for (size_t i = 0; i < l->lines.n; i++) {
+        strbuf_printf(out, "%s\n", l->lines.items[i]);
     }
-    json_decref(l->lines);
+    name_set_deinit(&l->lines);
     tree_deinit(&l->traps);
     tree_deinit(&l->settings);
 }
 
 void site_lint(struct site *s)
 {
-    struct lint l = {.site = s, .faults = &s->faults, .lines = json_object()};
+    struct lint l = {.site = s, .faults = &s->faults};
 
     strbuf_append_bytes(&s->warnings, strbuf_bytes(&s->strays));
     check_size_of_values(s);
@@ -665,7 +662,7 @@ void site_lint(struct site *s)
         site_find_typos(s, &s->typos);
         strbuf_append_bytes(&s->warnings, strbuf_bytes(&s->typos));
     }
-    l = (struct lint){.site = s, .lines = json_object()};
+    l = (struct lint){.site = s};
     visit_files(&l, note_unverified_proxy);
     visit_files(&l, note_quoted_setup);
     finish(&l, &s->notes);
@@ -691,7 +688,7 @@ static void add_word_traps(struct lint *l, const struct tree *supplied)
 
 void site_lint_secrets(const struct site *s, const struct tree *supplied, struct strbuf *ret_lines)
 {
-    struct lint l = {.site = s, .lines = json_object()};
+    struct lint l = {.site = s};
 
     add_shape_traps(&l, &s->secrets.shapes);
     add_word_traps(&l, supplied);

@@ -8,6 +8,7 @@
 #include "clock.h"
 #include "cron_clock.h"
 #include "key_change.h"
+#include "name_set.h"
 #include "service_job.h"
 #include "services_config.h"
 #include "site_jobs.h"
@@ -16,7 +17,8 @@ enum { HOUR_MS = 60 * 60 * 1000, SOON_MS = 6 * HOUR_MS };
 
 struct search {
     const struct site *last, *site;
-    json_t *known; /* for each calendar so far, whether it is skipped */
+    struct name_set *judged;  /* the calendars that systemd was asked about */
+    struct name_set *skipped; /* the judged calendars that lose a run */
     void (*visit)(void *data, const char *cause);
     void *data;
 };
@@ -57,10 +59,11 @@ static bool is_skipped(struct search *x, struct bytes on)
     if (calendar_clean(on, &calendar, NULL) < 0 || strstr(calendar, " UTC") != NULL) {
         return false;
     }
-    if (json_object_get(x->known, calendar) == NULL) {
-        (void)json_object_set_new(x->known, calendar, json_boolean(loses_run(calendar)));
+    if (!name_set_has(x->judged, calendar) && loses_run(calendar)) {
+        name_set_add(x->skipped, calendar);
     }
-    return json_is_true(json_object_get(x->known, calendar));
+    name_set_add(x->judged, calendar);
+    return name_set_has(x->skipped, calendar);
 }
 
 static bool had_job(const struct site *last, const struct service *s, const struct service_job *job)
@@ -120,8 +123,8 @@ static void check_service(struct search *x, const struct service *s)
 void site_jobs_find_skipped(const struct site *last, const struct site *s,
     void (*visit)(void *data, const char *cause), void *data)
 {
-    json_auto_t *known = json_object();
-    struct search x = {last, s, known, visit, data};
+    _cleanup_name_set_ struct name_set judged = {0}, skipped = {0};
+    struct search x = {last, s, &judged, &skipped, visit, data};
 
     for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
         for (size_t i = 0; i < g->config->n; i++) {

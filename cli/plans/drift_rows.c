@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <limits.h>
 
-#include "progress.h"
 #include "table.h"
 
 enum {
@@ -17,14 +16,14 @@ static char *shown(const char *text)
     return text_escaped(bytes_make(text, strnlen(text, PATH_MAX)));
 }
 
-static void add_unit_rows(json_t *rows, const char *host, const struct plan_line *line)
+static void add_unit_rows(struct name_map *rows, const char *host, const struct plan_line *line)
 {
     for (size_t verb = 0; verb < PLAN_UNIT_VERBS; verb++) {
         for (size_t i = 0; i < line->units[verb].n; i++) {
             _cleanup_free_ char *unit = shown(line->units[verb].items[i]);
             _cleanup_free_ char *row = xasprintf("%-8s %s", plan_unit_verb_names[verb], unit);
 
-            names_add(rows, row, host);
+            name_map_add(rows, row, host);
         }
     }
 }
@@ -40,7 +39,8 @@ static size_t count_extra(const struct plan_line *line)
 }
 
 /* A package may have dozens of files in a tree of the site, and the apply leaves them alone. */
-static void add_all_extra(json_t *rows, const char *host, const struct plan_line *line, size_t n)
+static void add_all_extra(
+    struct name_map *rows, const char *host, const struct plan_line *line, size_t n)
 {
     _cleanup_free_ char *directory = NULL, *row = NULL;
 
@@ -59,10 +59,10 @@ static void add_all_extra(json_t *rows, const char *host, const struct plan_line
     }
     row = xasprintf(
         "%-8s %zu other files in %s stay as they are", drift_kind_names[DRIFT_EXTRA], n, directory);
-    names_add(rows, row, host);
+    name_map_add(rows, row, host);
 }
 
-void drift_rows_add(json_t *rows, const char *host, const struct plan_line *line)
+void drift_rows_add(struct name_map *rows, const char *host, const struct plan_line *line)
 {
     const size_t n_extra = count_extra(line);
 
@@ -82,30 +82,25 @@ void drift_rows_add(json_t *rows, const char *host, const struct plan_line *line
         if (d->n_added > 0 || d->n_removed > 0) {
             strbuf_printf(&row, "  +%" PRId64 " -%" PRId64, d->n_added, d->n_removed);
         }
-        names_add(rows, strbuf_cstr(&row), host);
+        name_map_add(rows, strbuf_cstr(&row), host);
     }
     if (line->n_unnamed_drift > 0) {
         _cleanup_free_ char *service = shown(line->service);
         _cleanup_free_ char *row =
             xasprintf("and %" PRId64 " more in %s", line->n_unnamed_drift, service);
 
-        names_add(rows, row, host);
+        name_map_add(rows, row, host);
     }
 }
 
-void drift_rows_print(json_t *rows, FILE *out)
+void drift_rows_print(const struct name_map *rows, FILE *out)
 {
-    const json_t *hosts;
-    const char *row;
-    size_t n = 0;
+    const size_t n = rows->keys.n;
 
-    json_object_foreach(rows, row, hosts)
-    {
-        _cleanup_free_ char *names = names_brief(hosts);
+    for (size_t i = 0; i < n && i < ROWS_MAX; i++) {
+        _cleanup_free_ char *names = names_shorten(rows->lists[i].items, rows->lists[i].n);
 
-        if (n++ < ROWS_MAX) {
-            text_printf(out, "%s  on %s\n", row, names);
-        }
+        text_printf(out, "%s  on %s\n", rows->keys.items[i], names);
     }
     if (n > ROWS_MAX) {
         text_printf(out, "and %zu more; -o json lists them\n", n - ROWS_MAX);

@@ -1,11 +1,12 @@
-/* The rows of a plan for the files that differ by hand. `rows` begins as an empty object. */
+/* The rows of a plan for the files that differ by hand. `rows` maps each row to its hosts. */
 #ifndef DECREE_CLI_DRIFT_ROWS_H
 #define DECREE_CLI_DRIFT_ROWS_H
 
+#include "name_map.h"
 #include "plan_answer.h"
 
-void drift_rows_add(json_t *rows, const char *host, const struct plan_line *line);
+void drift_rows_add(struct name_map *rows, const char *host, const struct plan_line *line);
 /* Safe for a terminal. An empty line follows the rows, if there are any. */
-void drift_rows_print(json_t *rows, FILE *out);
+void drift_rows_print(const struct name_map *rows, FILE *out);
 
 #endif

@@ -5,7 +5,7 @@
 #include <ctype.h>
 
 #include "clock.h"
-#include "progress.h"
+#include "name_map.h"
 #include "version_keys.h"
 #include "why_inquiry.h"
 
@@ -58,9 +58,9 @@ static char *likeness_of(const json_t *row)
     return strbuf_take_cstr(&id);
 }
 
-static void print_output(const json_t *row, const json_t *hosts)
+static void print_output(const json_t *row, const struct str_list *hosts)
 {
-    _cleanup_free_ char *names = names_brief(hosts);
+    _cleanup_free_ char *names = names_shorten(hosts->items, hosts->n);
     struct bytes rest = bytes_str(v3_text(row, "output"));
 
     text_printf(stdout, "%s: the check of %s says:\n", names, v3_text(row, "service"));
@@ -74,22 +74,24 @@ static void print_output(const json_t *row, const json_t *hosts)
 
 static void print_with_title(const json_t *rows, const char *title)
 {
-    json_auto_t *hosts = json_object();
+    _cleanup_name_map_ struct name_map hosts = {0};
+    _cleanup_name_set_ struct name_set printed = {0};
 
     v3_for_each (row, rows) {
         _cleanup_free_ char *id = likeness_of(row);
 
         if (v3_text(row, "output")[0] != '\0') {
-            names_add(hosts, id, v3_text(row, "host"));
+            name_map_add(&hosts, id, v3_text(row, "host"));
         }
     }
-    (void)fputs(json_object_size(hosts) > 0 ? title : "", stdout);
+    (void)fputs(hosts.keys.n > 0 ? title : "", stdout);
     v3_for_each (row, rows) {
         _cleanup_free_ char *id = likeness_of(row);
+        const struct str_list *alike = name_map_find(&hosts, id);
 
-        if (json_object_get(hosts, id) != NULL) {
-            print_output(row, json_object_get(hosts, id));
-            (void)json_object_del(hosts, id);
+        if (alike != NULL && !name_set_has(&printed, id)) {
+            print_output(row, alike);
+            name_set_add(&printed, id);
         }
     }
 }

@@ -153,18 +153,20 @@ static int read_missed(struct open_plan *p, json_t **ret, struct err *reterr)
     v3_for_each (kv, range_at(reply, 0)) {
         json_array_append_new(*ret, json_pack("{s:O}", "kv", kv));
     }
-    p->answering = json_object();
+    p->lacks_deletions = true;
+    name_set_deinit(&p->answering);
     v3_for_each (kv, range_at(reply, 1)) {
         _cleanup_free_ char *host = open_plan_host_of(kv);
 
-        json_object_set_new_nocheck(p->answering, host, json_true());
+        name_set_add(&p->answering, host);
     }
     return 0;
 }
 
 static int next_events(struct open_plan *p, uint64_t deadline_ms, json_t **ret, struct err *reterr)
 {
-    json_decref(TAKE_PTR(p->answering));
+    p->lacks_deletions = false;
+    name_set_deinit(&p->answering);
     while (*ret == NULL && clock_boot_ms() < deadline_ms) {
         json_auto_t *result = NULL;
         int r = next_result(p, deadline_ms, &result, reterr);
@@ -430,7 +432,7 @@ void open_plan_end(struct open_plan *p)
 {
     p->stream = rpc_stream_free(p->stream);
     (void)plan_lease_revoke(p->renewals);
-    json_decref(p->answering);
+    name_set_deinit(&p->answering);
     *p = (struct open_plan){.rpc = p->rpc,
         .queue = p->queue,
         .progress = p->progress,

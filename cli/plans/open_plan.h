@@ -6,6 +6,7 @@
 #ifndef DECREE_CLI_OPEN_PLAN_H
 #define DECREE_CLI_OPEN_PLAN_H
 
+#include "name_set.h"
 #include "plan_question.h"
 #include "plan_queue.h"
 #include "progress.h"
@@ -22,9 +23,10 @@ struct open_plan {
     int64_t number;      /* 0: it is not open */
     int64_t last_number; /* stays after its end */
     int64_t seen;        /* the watch goes on after this revision; the caller moves it on */
-    /* Owned. NULL unless the last open_plan_answers has met a compaction, and so lacks deletions.
-     * Then its members are the hosts that still have an answer. */
-    json_t *answering;
+    /* If the last open_plan_answers has met a compaction, its events lack the deletions. Then
+     * `answering` has the hosts that still have an answer. Otherwise the set is empty. */
+    bool lacks_deletions;
+    struct name_set answering; /* owned */
 
     /* Private. */
     struct plan_lease *renewals;

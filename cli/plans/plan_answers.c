@@ -7,7 +7,6 @@
 #include "drift_rows.h"
 #include "hint.h"
 #include "overview.h"
-#include "progress.h"
 #include "scope.h"
 
 enum {
@@ -19,9 +18,9 @@ enum {
 
 struct plan_host *plan_answers_find(const struct plan_answers *a, const char *name)
 {
-    const json_t *position = json_object_get(a->positions, name);
+    size_t position;
 
-    return position != NULL ? &a->hosts[json_integer_value(position)] : NULL;
+    return name_set_find(&a->names, name, &position) ? &a->hosts[position] : NULL;
 }
 
 const struct plan_line *plan_answers_find_change(
@@ -67,7 +66,7 @@ static void set_result(
     struct plan_host *h = plan_answers_find(a, name);
 
     if (h == NULL) {
-        (void)json_object_set_new_nocheck(a->positions, name, json_integer((json_int_t)a->n));
+        name_set_add(&a->names, name);
         LIST_ADD(a->hosts, a->n) = (struct plan_host){.name = xstrdup(name)};
         h = &a->hosts[a->n - 1];
     }
@@ -132,7 +131,9 @@ static bool add_scopes(
 
     for (size_t i = 0; i < s->keys.n; i++) {
         if (covers_any(s->keys.items[i], proposal)) {
-            json_object_set_new(a->scopes, s->keys.items[i], json_true());
+            if (a->has_scopes) {
+                name_set_add(&a->scopes, s->keys.items[i]);
+            }
             ret = true;
         }
     }
@@ -147,7 +148,8 @@ static void expect_host(struct plan_answers *a, const struct host_record *host,
     bool is_concerned = host_count_services(&host->head) > host_record_lines(host).n;
 
     if (is_concerned) { /* the record does not list all services */
-        json_decref(TAKE_PTR(a->scopes));
+        a->has_scopes = false;
+        name_set_deinit(&a->scopes);
     }
     host_record_for_each (s, host) {
         /* A service whose file could never be loaded may read any key. */
@@ -175,7 +177,7 @@ static void expect_host(struct plan_answers *a, const struct host_record *host,
 struct plan_answers plan_answers_expect(
     const struct fleet *f, const struct tree *proposal, const char *advice)
 {
-    struct plan_answers a = {.positions = json_object(), .scopes = json_object()};
+    struct plan_answers a = {.has_scopes = true};
 
     for (size_t i = 0; i < f->n && proposal->n > 0; i++) {
         expect_host(&a, f->hosts[i], proposal, advice);
@@ -210,9 +212,9 @@ void plan_answers_deinit(struct plan_answers *a)
         plan_answer_deinit(&a->hosts[i].answer);
     }
     free(a->hosts);
-    json_decref(a->positions);
-    json_decref(a->scopes);
-    json_decref(a->told_causes);
+    name_set_deinit(&a->names);
+    name_set_deinit(&a->scopes);
+    name_set_deinit(&a->told_causes);
 }
 
 /* ---- their answers ---- */
@@ -295,9 +297,7 @@ json_t *plan_answers_json(const struct plan_answers *a)
 
 void plan_answers_warnings(const struct plan_answers *a, struct strbuf *out)
 {
-    json_auto_t *all = json_object();
-    const json_t *hosts;
-    const char *text;
+    _cleanup_name_map_ struct name_map all = {0};
 
     for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
         for (const struct plan_line *l = h->answer.lines; l < h->answer.lines + h->answer.n_lines;
@@ -306,15 +306,14 @@ void plan_answers_warnings(const struct plan_answers *a, struct strbuf *out)
                 _cleanup_free_ char *line = text_escaped(bytes_make(
                     l->warnings.items[i], strnlen(l->warnings.items[i], NOTE_BYTES_MAX)));
 
-                names_add(all, line, h->name);
+                name_map_add(&all, line, h->name);
             }
         }
     }
-    json_object_foreach(all, text, hosts)
-    {
-        _cleanup_free_ char *names = names_brief(hosts);
+    for (size_t i = 0; i < all.keys.n; i++) {
+        _cleanup_free_ char *names = names_shorten(all.lists[i].items, all.lists[i].n);
 
-        strbuf_printf(out, "%s (on %s)\n", text, names);
+        strbuf_printf(out, "%s (on %s)\n", all.keys.items[i], names);
     }
 }
 
@@ -443,29 +442,29 @@ static char *rows_id(const struct plan_host *h)
     return json_take_text(all);
 }
 
-/* {ID: the names of the hosts with these rows}, the caller's. */
-static json_t *merge_hosts(const struct plan_answers *a)
+/* Maps each result of rows_id to the hosts with these rows. The caller frees the map. */
+static struct name_map merge_hosts(const struct plan_answers *a)
 {
-    json_t *all = json_object();
+    struct name_map all = {0};
 
     for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
         _cleanup_free_ char *id = rows_id(h);
 
-        names_add(all, id, h->name);
+        name_map_add(&all, id, h->name);
     }
     return all;
 }
 
 static void print_drift(const struct plan_answers *a, FILE *out)
 {
-    json_auto_t *rows = json_object();
+    _cleanup_name_map_ struct name_map rows = {0};
 
     for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
         for (size_t i = 0; i < h->answer.n_lines; i++) {
-            drift_rows_add(rows, h->name, &h->answer.lines[i]);
+            drift_rows_add(&rows, h->name, &h->answer.lines[i]);
         }
     }
-    drift_rows_print(rows, out);
+    drift_rows_print(&rows, out);
 }
 
 static bool is_trouble(const struct plan_line *line)
@@ -478,16 +477,13 @@ static void print_troubles(const struct plan_answers *a, FILE *out)
 {
     _cleanup_table_ struct table *t = table_new("HOST|SERVICE|RESULT");
     _cleanup_strbuf_ struct strbuf notes = {0};
-    json_auto_t *merged = merge_hosts(a);
-    const json_t *hosts;
-    const char *unused;
+    _cleanup_name_map_ struct name_map merged = merge_hosts(a);
     size_t n_rows = 0;
 
-    json_object_foreach(merged, unused, hosts)
-    {
-        const struct plan_host *h =
-            plan_answers_find(a, json_string_value(json_array_get(hosts, 0)));
-        _cleanup_free_ char *names = names_brief(hosts);
+    for (size_t i = 0; i < merged.keys.n; i++) {
+        const struct str_list *hosts = &merged.lists[i];
+        const struct plan_host *h = plan_answers_find(a, hosts->items[0]);
+        _cleanup_free_ char *names = names_shorten(hosts->items, hosts->n);
 
         for (const struct plan_line *l = h->answer.lines;
              l < h->answer.lines + h->answer.n_lines && n_rows < TROUBLES_MAX; l++) {
@@ -508,32 +504,44 @@ static void print_troubles(const struct plan_answers *a, FILE *out)
     hint_printf(out, "%s%s", strbuf_cstr(&notes), notes.len > 0 ? "\n" : "");
 }
 
+/* Returns the text for the column HOST, which the caller frees. */
+static char *name_merged_hosts(const struct name_map *merged, const char *id)
+{
+    const struct str_list *hosts = name_map_find(merged, id);
+
+    return names_shorten(hosts->items, hosts->n);
+}
+
 static void print_all(const struct plan_answers *a, bool merges, FILE *out)
 {
     _cleanup_table_ struct table *t = table_new("HOST|SERVICE|RESULT|LINES|FILES|RELOAD?");
     _cleanup_strbuf_ struct strbuf notes = {0};
     _cleanup_overview_ struct overview o = overview_make(out, a->n);
-    json_auto_t *merged = merges ? merge_hosts(a) : NULL;
+    _cleanup_name_map_ struct name_map merged = merges ? merge_hosts(a) : (struct name_map){0};
+    _cleanup_name_set_ struct name_set printed = {0};
 
     for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
         _cleanup_free_ char *id = merges ? rows_id(h) : NULL;
-        _cleanup_free_ char *names =
-            merges ? names_brief(json_object_get(merged, id)) : xstrdup(h->name);
-        const bool has_rows = h->answer.n_lines > 0 && names[0] != '\0';
+        _cleanup_free_ char *names = merges ? name_merged_hosts(&merged, id) : xstrdup(h->name);
+        /* The first of several equal hosts prints the rows for all of them. */
+        const bool is_printed = merges && name_set_has(&printed, id);
+        const bool has_rows = !is_printed && h->answer.n_lines > 0 && names[0] != '\0';
 
         /* Counts each host. In a large fleet, only a few hosts get rows. */
         if (!overview_add(&o, result_name(worst_result(h)), has_rows)) {
             continue;
         }
-        /* The first of several equal hosts prints the rows for all, and removes their entry. */
-        if (merges && json_object_del(merged, id) < 0) {
+        if (is_printed) {
             continue;
+        }
+        if (merges) {
+            name_set_add(&printed, id);
         }
         add_rows(t, names, &h->answer);
         for (size_t i = 0; i < h->answer.n_lines; i++) {
             struct plan_line line = h->answer.lines[i];
 
-            if (line.result == PLAN_REFUSED && field_flag(a->told_causes, line.reason.cause)) {
+            if (line.result == PLAN_REFUSED && name_set_has(&a->told_causes, line.reason.cause)) {
                 line.reason.cause = "see the error above";
             }
             add_note(&notes, h->name, merges ? names : NULL, &line);

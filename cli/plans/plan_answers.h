@@ -3,6 +3,7 @@
 #define DECREE_CLI_PLAN_ANSWERS_H
 
 #include "fleet.h"
+#include "name_set.h"
 #include "plan_answer.h"
 #include "table.h"
 #include "tree.h"
@@ -23,9 +24,12 @@ struct plan_host {
 struct plan_answers {
     struct plan_host *hosts;
     size_t n, n_awaited;
-    json_t *positions;   /* in `hosts`, by name */
-    json_t *scopes;      /* for PLAN_OPEN; NULL: all services are asked */
-    json_t *told_causes; /* {CAUSE: true}: printed already, with its line of the site; or NULL */
+    struct name_set names; /* each name has the position of its host in `hosts` */
+    /* If has_scopes is set, the plan asks only the services that read one of these scopes.
+     * Otherwise it asks all services, and the set is empty. */
+    bool has_scopes;
+    struct name_set scopes;
+    struct name_set told_causes; /* errors that are printed already, with their line of the site */
 };
 
 /* It has not answered, is gone, or is paused. */

@@ -276,8 +276,6 @@ int plan_ask_in(struct open_plan *plan, const struct plan_request *q, struct pla
     struct plan_question question = q->question;
     _cleanup_arena_ struct arena memory = {0};
     _cleanup_tree_ struct tree parts = {0};
-    const json_t *unused;
-    const char *scope;
     int r;
 
     for (size_t i = 0; q->bundles != NULL && i < q->bundles->n; i++) {
@@ -287,11 +285,10 @@ int plan_ask_in(struct open_plan *plan, const struct plan_request *q, struct pla
         add_reader(&a, &parts);
         question.names_groups = false;
     }
-    json_object_foreach(answers->scopes, scope, unused)
-    {
-        texts_add(&memory, &question.scopes, scope);
+    for (size_t i = 0; i < answers->scopes.n; i++) {
+        texts_add(&memory, &question.scopes, answers->scopes.items[i]);
     }
-    question.asks_all = answers->scopes == NULL;
+    question.asks_all = !answers->has_scopes;
     question.has_site = question.has_site || parts.n > 0;
     question.lacks_values = q->proposal->n == 0;
     question.is_patient = question.wants_progress && !q->is_urgent;

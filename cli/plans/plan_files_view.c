@@ -7,11 +7,10 @@
 
 #include "escape.h"
 #include "fleet_facts.h"
-#include "progress.h"
+#include "name_map.h"
 #include "replace.h"
 #include "shell_word.h"
 #include "short_diff.h"
-#include "v3.h"
 
 enum {
     KINDS_MAX = 12,
@@ -23,13 +22,13 @@ enum {
 struct view {
     const struct plan_files_view *given;
     struct site_preview *preview;
-    json_t *rows; /* {TEXT: [HOST, …]} */
+    struct name_map *rows; /* the hosts of each row */
     size_t n_lines_left;
 };
 
 /* The first hosts of a kind. */
 struct kind {
-    const json_t *names;
+    const struct str_list *names;
     const char *first;
     struct host_preview *samples[SAMPLES_MAX];
     size_t n_samples;
@@ -80,16 +79,16 @@ static char *kind_id(const struct plan_host *h)
 /* Whether this path or command is that of all hosts of the kind. */
 static bool is_shared(const struct kind *k, const char *text)
 {
-    return json_array_size(k->names) == 1 || strstr(text, k->first) == NULL;
+    return k->names->n == 1 || strstr(text, k->first) == NULL;
 }
 
 static void render_samples(struct view *v, struct kind *k)
 {
-    const size_t n_hosts = json_array_size(k->names);
+    const size_t n_hosts = k->names->n;
     const size_t n = n_hosts <= SAMPLES_MAX && v->given->shows_lines ? n_hosts : 1;
 
     for (; k->n_samples < n; k->n_samples++) {
-        const char *name = json_string_value(json_array_get(k->names, k->n_samples));
+        const char *name = k->names->items[k->n_samples];
         const struct host_record *record = fleet_find(v->given->fleet, name);
 
         if (record == NULL) {
@@ -109,21 +108,19 @@ static bool is_equal_on_all(const struct kind *k, const char *dest, struct bytes
             return false;
         }
     }
-    return k->n_samples == json_array_size(k->names);
+    return k->n_samples == k->names->n;
 }
 
 /* ---- rows ---- */
 
 static void add_row(struct view *v, const struct kind *k, const char *text)
 {
-    v3_for_each (name, k->names) {
-        const json_t *hosts = json_object_get(v->rows, text);
+    for (size_t i = 0; i < k->names->n; i++) {
+        const char *name = k->names->items[i];
+        const struct str_list *hosts = name_map_find(v->rows, text);
 
-        if (json_array_get(hosts, json_array_size(hosts) - 1) != name) {
-            if (hosts == NULL) {
-                json_object_set_new_nocheck(v->rows, text, json_array());
-            }
-            json_array_append(json_object_get(v->rows, text), (json_t *)name);
+        if (hosts == NULL || strcmp(hosts->items[hosts->n - 1], name) != 0) {
+            name_map_add(v->rows, text, name);
         }
     }
 }
@@ -235,9 +232,9 @@ static void add_service(struct view *v, const struct kind *k, const struct plan_
     }
 }
 
-static void add_kind(struct view *v, const json_t *names)
+static void add_kind(struct view *v, const struct str_list *names)
 {
-    struct kind k = {.names = names, .first = json_string_value(json_array_get(names, 0))};
+    struct kind k = {.names = names, .first = names->items[0]};
     const struct plan_answer *answer = &plan_answers_find(v->given->answers, k.first)->answer;
 
     render_samples(v, &k);
@@ -253,26 +250,37 @@ static void add_kind(struct view *v, const json_t *names)
 
 /* ---- blocks ---- */
 
-static void append_blocks(json_t *rows, struct strbuf *out)
+/* Returns a text that is equal only for equal lists of hosts. The caller frees it. */
+static char *hosts_id(const struct str_list *hosts)
 {
-    json_auto_t *blocks = json_object(); /* {all names: [their heading, ROW, …]} */
-    const json_t *hosts, *texts;
-    const char *row, *unused;
+    struct strbuf id = {0};
 
-    json_object_foreach(rows, row, hosts)
-    {
-        _cleanup_free_ char *id = json_dumps(hosts, JSON_COMPACT), *names = names_brief(hosts);
-        _cleanup_free_ char *heading = xasprintf("On %s:", names);
-
-        if (json_object_get(blocks, id) == NULL) {
-            json_object_set_new(blocks, id, json_pack("[o]", text_json(heading)));
-        }
-        json_array_append_new(json_object_get(blocks, id), json_string_nocheck(row));
+    for (size_t i = 0; i < hosts->n; i++) {
+        strbuf_printf(&id, "%zu:%s", strlen(hosts->items[i]), hosts->items[i]);
     }
-    json_object_foreach(blocks, unused, texts)
-    {
-        v3_for_each (text, texts) {
-            strbuf_printf(out, "%s\n", json_string_value(text));
+    return strbuf_take_cstr(&id);
+}
+
+/* Rows with the same hosts form a block, below a heading that names these hosts. */
+static void append_blocks(const struct name_map *rows, struct strbuf *out)
+{
+    _cleanup_name_map_ struct name_map blocks = {0}; /* the lines of each block, by hosts_id */
+
+    for (size_t i = 0; i < rows->keys.n; i++) {
+        const struct str_list *hosts = &rows->lists[i];
+        _cleanup_free_ char *id = hosts_id(hosts);
+
+        if (name_map_find(&blocks, id) == NULL) {
+            _cleanup_free_ char *names = names_shorten(hosts->items, hosts->n);
+            _cleanup_free_ char *heading = xasprintf("On %s:", names);
+
+            name_map_add(&blocks, id, heading);
+        }
+        name_map_add(&blocks, id, rows->keys.items[i]);
+    }
+    for (size_t block = 0; block < blocks.keys.n; block++) {
+        for (size_t i = 0; i < blocks.lists[block].n; i++) {
+            strbuf_printf(out, "%s\n", blocks.lists[block].items[i]);
         }
         strbuf_append_char(out, '\n');
     }
@@ -281,35 +289,36 @@ static void append_blocks(json_t *rows, struct strbuf *out)
 void plan_files_view_append(const struct plan_files_view *given, struct strbuf *out)
 {
     const struct plan_answers *answers = given->answers;
-    json_auto_t *kinds = json_object(), *rows = json_object(), *others = json_array();
-    struct view v = {given, .rows = rows, .n_lines_left = ALL_LINES_MAX};
-    size_t n_kinds = 0;
-    const char *unused;
-    json_t *names;
+    _cleanup_name_map_ struct name_map kinds = {0}, rows = {0};
+    _cleanup_name_set_ struct name_set others = {0}; /* the hosts of the kinds that get no rows */
+    struct view v = {given, .rows = &rows, .n_lines_left = ALL_LINES_MAX};
 
     for (const struct plan_host *h = answers->hosts; h < answers->hosts + answers->n; h++) {
         _cleanup_free_ char *id = kind_id(h);
 
         if (id != NULL) {
-            names_add(kinds, id, h->name);
+            name_map_add(&kinds, id, h->name);
         }
     }
-    if (json_object_size(kinds) == 0) {
+    if (kinds.keys.n == 0) {
         return;
     }
     v.preview = site_preview_new(given->sites);
-    json_object_foreach(kinds, unused, names)
-    {
-        if (n_kinds++ < KINDS_MAX) {
+    for (size_t kind = 0; kind < kinds.keys.n; kind++) {
+        const struct str_list *names = &kinds.lists[kind];
+
+        if (kind < KINDS_MAX) {
             add_kind(&v, names);
-        } else {
-            json_array_extend(others, names);
+            continue;
+        }
+        for (size_t i = 0; i < names->n; i++) {
+            name_set_add(&others, names->items[i]);
         }
     }
     site_preview_free(v.preview);
-    append_blocks(rows, out);
-    if (json_array_size(others) > 0) {
-        _cleanup_free_ char *hosts = names_brief(others);
+    append_blocks(&rows, out);
+    if (others.n > 0) {
+        _cleanup_free_ char *hosts = names_shorten(others.items, others.n);
 
         strbuf_printf(out, "Files also change on %s; see decree plan%s --diff HOST\n\n", hosts,
             given->site_word);

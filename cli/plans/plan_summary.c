@@ -3,24 +3,38 @@
 
 #include <inttypes.h>
 
+#include "name_map.h"
 #include "replace.h"
 #include "site_keys.h"
 
 enum effect { EFFECT_RELOAD, EFFECT_RESTART, EFFECT_START, EFFECT_STOP, EFFECTS };
 static const char *const effect_verbs[EFFECTS] = {"reload", "restart", "start", "stop"};
 
-/* Each json_t is an object, of which only the names count. */
 struct totals {
-    json_t *files, *unchecked, *affected[EFFECTS];
-    json_t *unnamed; /* by service: its greatest number of files beyond the named files */
+    struct name_set files, unchecked, affected[EFFECTS];
+    /* An answer names only the first files of a service. n_unnamed[i] is the greatest number of
+     * further files that a host has for the service unnamed.items[i]. */
+    struct name_set unnamed;
+    int64_t *n_unnamed; /* owned */
     size_t n_hosts, n_untested_hosts;
     bool has_check;
 };
 
-static void add_names(json_t *set, struct texts names)
+static void totals_deinit(struct totals *t)
+{
+    name_set_deinit(&t->files);
+    name_set_deinit(&t->unchecked);
+    for (enum effect e = 0; e < EFFECTS; e++) {
+        name_set_deinit(&t->affected[e]);
+    }
+    name_set_deinit(&t->unnamed);
+    free(t->n_unnamed);
+}
+
+static void add_names(struct name_set *set, struct texts names)
 {
     for (size_t i = 0; i < names.n; i++) {
-        json_object_set_new_nocheck(set, names.items[i], json_true());
+        name_set_add(set, names.items[i]);
     }
 }
 
@@ -30,30 +44,39 @@ static void add_effects(struct totals *t, const struct plan_line *line)
     const size_t n_units =
         units[PLAN_UNIT_RESTART].n + units[PLAN_UNIT_START].n + units[PLAN_UNIT_STOP].n;
 
-    add_names(t->affected[EFFECT_RESTART], units[PLAN_UNIT_RESTART]);
-    add_names(t->affected[EFFECT_START], units[PLAN_UNIT_START]);
-    add_names(t->affected[EFFECT_STOP], units[PLAN_UNIT_STOP]);
+    add_names(&t->affected[EFFECT_RESTART], units[PLAN_UNIT_RESTART]);
+    add_names(&t->affected[EFFECT_START], units[PLAN_UNIT_START]);
+    add_names(&t->affected[EFFECT_STOP], units[PLAN_UNIT_STOP]);
     if (n_units == 0 && line->reload[0] != '\0') {
         const enum effect effect = line->canary.restarts ? EFFECT_RESTART : EFFECT_RELOAD;
 
-        field_set_flag(t->affected[effect], line->service, true);
+        name_set_add(&t->affected[effect], line->service);
     }
+}
+
+static void count_unnamed(struct totals *t, const char *service, int64_t n_files)
+{
+    size_t n_services = t->unnamed.n;
+    const size_t position = name_set_add(&t->unnamed, service);
+
+    if (position == n_services) {
+        LIST_ADD(t->n_unnamed, n_services) = 0;
+    }
+    t->n_unnamed[position] = MAX(t->n_unnamed[position], n_files);
 }
 
 static void add_files(struct totals *t, const char *host, const struct plan_line *line)
 {
-    const int64_t n_unnamed = line->n_files - (int64_t)line->files.n;
-
     for (size_t i = 0; i < line->files.n; i++) {
         _cleanup_free_ char *path = text_replace(line->files.items[i], host, SITE_HOST_WORD);
 
-        json_object_set_new_nocheck(t->files, path, json_true());
+        name_set_add(&t->files, path);
     }
-    if (n_unnamed > field_count(t->unnamed, line->service)) {
-        field_set_count(t->unnamed, line->service, n_unnamed);
-    }
+    count_unnamed(t, line->service, line->n_files - (int64_t)line->files.n);
     t->has_check = t->has_check || line->result == PLAN_PASSED;
-    field_set_flag(t->unchecked, line->service, line->result == PLAN_NO_CHECK);
+    if (line->result == PLAN_NO_CHECK) {
+        name_set_add(&t->unchecked, line->service);
+    }
 }
 
 static void add_host(struct totals *t, const struct plan_host *h)
@@ -78,18 +101,10 @@ static void add_host(struct totals *t, const struct plan_host *h)
 
 /* ---- words ---- */
 
-static void append_names(json_t *set, struct strbuf *out)
+static void append_names(const struct name_set *set, struct strbuf *out)
 {
-    json_auto_t *list = json_array();
-    _cleanup_free_ char *names = NULL;
-    const json_t *unused;
-    const char *name;
+    _cleanup_free_ char *names = names_shorten(set->items, set->n);
 
-    json_object_foreach(set, name, unused)
-    {
-        json_array_append_new(list, text_json(name));
-    }
-    names = names_brief(list);
     text_escape(out, bytes_str(names));
 }
 
@@ -105,7 +120,7 @@ static void append_verb(
 
 static void append_checks(const struct totals *t, int64_t n_files, struct strbuf *out)
 {
-    if (json_object_size(t->unchecked) == 0) {
+    if (t->unchecked.n == 0) {
         const char *passed = n_files == 1 ? ", and its check passes" : ", and their checks pass";
 
         strbuf_append_str(out, t->has_check ? passed : "");
@@ -113,19 +128,16 @@ static void append_checks(const struct totals *t, int64_t n_files, struct strbuf
     }
     strbuf_append_str(out,
         t->has_check ? ". The checks pass, but there is none for " : ". There is no check for ");
-    append_names(t->unchecked, out);
+    append_names(&t->unchecked, out);
 }
 
 static void append_files(const struct plan_summary *s, const struct totals *t, struct strbuf *out)
 {
     const size_t n_all = MAX(s->n_hosts, t->n_hosts);
-    int64_t n_files = (int64_t)json_object_size(t->files);
-    const json_t *n_unnamed;
-    const char *unused;
+    int64_t n_files = (int64_t)t->files.n;
 
-    json_object_foreach(t->unnamed, unused, n_unnamed)
-    {
-        n_files += json_integer_value(n_unnamed);
+    for (size_t i = 0; i < t->unnamed.n; i++) {
+        n_files += t->n_unnamed[i];
     }
     if (n_files == 0) {
         strbuf_append_str(out, "No file");
@@ -145,11 +157,11 @@ static void append_effects(const struct plan_summary *s, const struct totals *t,
     const char *separator = "\n";
 
     for (enum effect e = 0; e < EFFECTS; e++) {
-        const size_t n = json_object_size(t->affected[e]);
+        const size_t n = t->affected[e].n;
 
         if (n > 0) {
             strbuf_append_str(out, separator);
-            append_names(t->affected[e], out);
+            append_names(&t->affected[e], out);
             append_verb(s, effect_verbs[e], (int64_t)n, out);
             separator = ", and ";
         }
@@ -165,12 +177,8 @@ static void append_effects(const struct plan_summary *s, const struct totals *t,
 
 void plan_summary_append(const struct plan_summary *s, struct strbuf *out)
 {
-    json_auto_t *files = json_object(), *unchecked = json_object(), *unnamed = json_object();
-    struct totals t = {.files = files, .unchecked = unchecked, .unnamed = unnamed};
+    _cleanup_(totals_deinit) struct totals t = {0};
 
-    for (enum effect e = 0; e < EFFECTS; e++) {
-        t.affected[e] = json_object();
-    }
     for (size_t i = 0; i < s->answers->n; i++) {
         add_host(&t, &s->answers->hosts[i]);
     }
@@ -181,7 +189,4 @@ void plan_summary_append(const struct plan_summary *s, struct strbuf *out)
     append_files(s, &t, out);
     append_effects(s, &t, out);
     strbuf_append_char(out, '\n');
-    for (enum effect e = 0; e < EFFECTS; e++) {
-        json_decref(t.affected[e]);
-    }
 }
