@@ -9,7 +9,7 @@ struct section_text {
     bool is_personal;
 };
 
-/* The sections that only some hosts have, for one of these hosts. */
+/* A host's sections, without the sections for all hosts. */
 struct own_sections {
     size_t *positions; /* owned; in `sections` of struct host_bundles */
     size_t n;

@@ -17,8 +17,8 @@ enum { HOUR_MS = 60 * 60 * 1000, SOON_MS = 6 * HOUR_MS };
 
 struct search {
     const struct site *last, *site;
-    struct name_set *judged;  /* the calendars that systemd was asked about */
-    struct name_set *skipped; /* the judged calendars that lose a run */
+    struct name_set *judged;  /* each calendar so far; systemd is asked only once */
+    struct name_set *skipped; /* the judged calendars with a lost run */
     void (*visit)(void *data, const char *cause);
     void *data;
 };

@@ -24,7 +24,7 @@ struct open_plan {
     int64_t last_number; /* stays after its end */
     int64_t seen;        /* the watch goes on after this revision; the caller moves it on */
     /* If the last open_plan_answers has met a compaction, its events lack the deletions. Then
-     * `answering` has the hosts that still have an answer. Otherwise the set is empty. */
+     * `answering` has each host with a remaining answer. Otherwise the set is empty. */
     bool lacks_deletions;
     struct name_set answering; /* owned */
 

@@ -25,11 +25,11 @@ struct plan_answers {
     struct plan_host *hosts;
     size_t n, n_awaited;
     struct name_set names; /* each name has the position of its host in `hosts` */
-    /* If has_scopes is set, the plan asks only the services that read one of these scopes.
+    /* If has_scopes is set, the plan asks only the services with keys in these scopes.
      * Otherwise it asks all services, and the set is empty. */
     bool has_scopes;
     struct name_set scopes;
-    struct name_set told_causes; /* errors that are printed already, with their line of the site */
+    struct name_set told_causes; /* errors printed already, with their line of the site */
 };
 
 /* It has not answered, is gone, or is paused. */

@@ -36,7 +36,7 @@ struct kind {
 
 /* ---- kinds ---- */
 
-/* Hosts that have failed, or have only an edit that stays, appear in the table. */
+/* Failed hosts appear in the table, as do hosts whose only change is a kept edit. */
 static bool is_shown(const struct plan_line *line)
 {
     const bool keeps_edit = line->is_edit && line->canary.group == NULL;
@@ -250,7 +250,7 @@ static void add_kind(struct view *v, const struct str_list *names)
 
 /* ---- blocks ---- */
 
-/* Returns a text that is equal only for equal lists of hosts. The caller frees it. */
+/* Only equal lists of hosts give equal texts. The caller frees the text. */
 static char *hosts_id(const struct str_list *hosts)
 {
     struct strbuf id = {0};
@@ -261,7 +261,7 @@ static char *hosts_id(const struct str_list *hosts)
     return strbuf_take_cstr(&id);
 }
 
-/* Rows with the same hosts form a block, below a heading that names these hosts. */
+/* Rows with the same hosts form a block, below a heading with the names of these hosts. */
 static void append_blocks(const struct name_map *rows, struct strbuf *out)
 {
     _cleanup_name_map_ struct name_map blocks = {0}; /* the lines of each block, by hosts_id */
@@ -290,7 +290,7 @@ void plan_files_view_append(const struct plan_files_view *given, struct strbuf *
 {
     const struct plan_answers *answers = given->answers;
     _cleanup_name_map_ struct name_map kinds = {0}, rows = {0};
-    _cleanup_name_set_ struct name_set others = {0}; /* the hosts of the kinds that get no rows */
+    _cleanup_name_set_ struct name_set others = {0}; /* the hosts of the kinds without rows */
     struct view v = {given, .rows = &rows, .n_lines_left = ALL_LINES_MAX};
 
     for (const struct plan_host *h = answers->hosts; h < answers->hosts + answers->n; h++) {

@@ -13,7 +13,7 @@ static const char *const effect_verbs[EFFECTS] = {"reload", "restart", "start", 
 struct totals {
     struct name_set files, unchecked, affected[EFFECTS];
     /* An answer names only the first files of a service. n_unnamed[i] is the greatest number of
-     * further files that a host has for the service unnamed.items[i]. */
+     * further files on any host for the service unnamed.items[i]. */
     struct name_set unnamed;
     int64_t *n_unnamed; /* owned */
     size_t n_hosts, n_untested_hosts;

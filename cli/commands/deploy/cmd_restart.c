@@ -191,7 +191,7 @@ static int restart_hosts(struct apply *a)
     return code;
 }
 
-/* Finds the groups that define the service, and the hosts of these groups. */
+/* Finds the groups with a definition of the service, and the hosts of these groups. */
 static int find_hosts(struct apply *a, struct texts *ret_defining)
 {
     int r = read_site(a);
