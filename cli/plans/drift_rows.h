@@ -1,4 +1,4 @@
-/* The rows of a plan for the files that differ by hand. `rows` maps each row to its hosts. */
+/* The rows of a plan for files changed by hand. `rows` maps each row to its hosts. */
 #ifndef DECREE_CLI_DRIFT_ROWS_H
 #define DECREE_CLI_DRIFT_ROWS_H
 

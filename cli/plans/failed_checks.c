@@ -1,5 +1,5 @@
 /* The answers to a plan have no output, since it may quote secrets. Each host masks it, keeps it
- * until its next check of that service, and sends it sealed when asked (why_ask.h). */
+ * until its next check of the service, and sends it sealed when asked (why_ask.h). */
 #include "failed_checks.h"
 
 #include <ctype.h>

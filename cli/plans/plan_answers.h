@@ -36,7 +36,7 @@ struct plan_answers {
 bool plan_host_is_absent(const struct plan_host *h);
 /* Whether the service reads a proposed key. */
 bool plan_concerns_service(const struct tree *proposal, const struct service_line *s);
-/* Finds the hosts that read a proposed key, and drops the parsed lines of the records. advice: for
+/* Finds the readers of the proposed keys, and drops the parsed lines of the records. advice: for
  * a host that does not answer; or NULL. */
 struct plan_answers plan_answers_expect(
     const struct fleet *f, const struct tree *proposal, const char *advice);
@@ -68,10 +68,10 @@ void plan_answers_warnings(const struct plan_answers *a, struct strbuf *out);
 enum plan_table {
     PLAN_TABLE_EACH,     /* each host has its own rows */
     PLAN_TABLE_MERGED,   /* hosts with equal rows share them */
-    PLAN_TABLE_TROUBLES, /* the same, but only for what was not checked, or was edited */
+    PLAN_TABLE_TROUBLES, /* the same, but only for unchecked or edited services */
 };
 
-/* Prints a table that is safe for a terminal, the files that were made by hand, and the notes. */
+/* Prints a table that is safe for a terminal, the files made by hand, and the notes. */
 void plan_answers_print(const struct plan_answers *a, enum plan_table form, FILE *out);
 
 #endif

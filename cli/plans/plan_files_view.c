@@ -1,6 +1,6 @@
 /* Rendering the files of 10,000 hosts would take longer than the plan. So the hosts with equal
- * answers form a kind, and only the first hosts of each kind are rendered. Unless that proves that
- * all hosts of the kind get the same lines, the row names the host whose lines it shows. */
+ * answers form a kind, and only the first hosts of each kind are rendered. If other hosts of the
+ * kind may get different lines, the row names the rendered host. */
 #include "plan_files_view.h"
 
 #include <inttypes.h>
@@ -76,7 +76,7 @@ static char *kind_id(const struct plan_host *h)
     return text != NULL ? text_replace(text, h->name, SITE_HOST_WORD) : NULL;
 }
 
-/* Whether this path or command is that of all hosts of the kind. */
+/* Whether all hosts of the kind have this path or command. */
 static bool is_shared(const struct kind *k, const char *text)
 {
     return k->names->n == 1 || strstr(text, k->first) == NULL;
@@ -125,7 +125,7 @@ static void add_row(struct view *v, const struct kind *k, const char *text)
     }
 }
 
-/* The command that shows the host's own diff; the caller's. */
+/* The command for the host's own diff; the caller's. */
 static char *diff_command(const struct view *v, const struct kind *k)
 {
     _cleanup_free_ char *host = shell_word(k->first);
@@ -149,7 +149,7 @@ static void append_lines(
     v->n_lines_left -= short_diff_append(hunks, limit, command, row);
 }
 
-/* Adds the lines that the command has found to `found`. */
+/* Adds the file's changed lines to the counts in `found`. */
 static void add_file(
     struct view *v, const struct kind *k, const char *dest, struct line_counts *found)
 {
@@ -183,7 +183,7 @@ static bool has_drift(const struct plan_line *line, const char *dest)
     return false;
 }
 
-/* The host may count lines that the command cannot render, such as those from the catalog. */
+/* The host may count more lines: the command cannot render the catalog's lines, for example. */
 static void add_rest(
     struct view *v, const struct kind *k, const struct plan_line *line, struct line_counts found)
 {
@@ -219,7 +219,7 @@ static void add_service(struct view *v, const struct kind *k, const struct plan_
     struct line_counts found = {0};
 
     for (size_t i = 0; i < line->files.n; i++) {
-        /* A file that was made by hand has its row in drift_rows.c. */
+        /* A file made by hand has its row in drift_rows.c. */
         if (has_drift(line, line->files.items[i])) {
             found.is_partial = true;
         } else {
