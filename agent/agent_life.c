@@ -487,8 +487,14 @@ static int open_state(struct agent *a, struct err *reterr)
         drains_remove_file(a->o->drain_file);
     }
     state_queue_open(&a->dir, &a->loop);
-    rc = rc == 0 ? record_store_open(&a->dir, reterr) : rc;
-    return rc == 0 ? old_records_import(&a->dir, reterr) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    rc = record_store_open(&a->dir, reterr);
+    if (rc != 0) {
+        return rc;
+    }
+    return old_records_import(&a->dir, reterr);
 }
 
 /* Only an agent that takes part in applies can hold the files that its predecessor has left. */
@@ -513,13 +519,19 @@ static int start(struct agent *a, struct err *reterr)
             reterr, -EINVAL, "the agent's name '%s' is part of a key: no slash in it", a->o->name);
     }
     rc = a->o->takes_site ? 0 : source_load_config(a->source, NULL, &c, reterr);
-    rc = rc == 0 && a->o->preview == PREVIEW_NONE ? open_state(a, reterr) : rc;
+    if (rc == 0 && a->o->preview == PREVIEW_NONE) {
+        rc = open_state(a, reterr);
+    }
     if (rc == 0 && a->o->preview == PREVIEW_NONE) {
         recover_files(a, &leftovers);
         rc = load_pause(a, reterr);
     }
-    rc = rc == 0 ? source_connect(a->source, reterr) : rc;
-    rc = rc == 0 && a->o->takes_site ? source_load_config(a->source, NULL, &c, reterr) : rc;
+    if (rc == 0) {
+        rc = source_connect(a->source, reterr);
+    }
+    if (rc == 0 && a->o->takes_site) {
+        rc = source_load_config(a->source, NULL, &c, reterr);
+    }
     if (rc == 0 && a->program != NULL && c.n_faults > 0 && c.faults[0].group == NULL) {
         rc = err_set(reterr, -EINVAL, "%s", c.faults[0].text); /* the program would lack files */
     }

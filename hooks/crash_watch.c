@@ -133,8 +133,14 @@ static int open_bus(sd_bus **ret)
 
     if (rc < 0) {
         rc = sd_bus_new(ret);
-        rc = rc >= 0 ? sd_bus_set_address(*ret, "unix:path=/run/systemd/private") : rc;
-        rc = rc >= 0 ? sd_bus_start(*ret) : rc;
+        if (rc < 0) {
+            return rc;
+        }
+        rc = sd_bus_set_address(*ret, "unix:path=/run/systemd/private");
+        if (rc < 0) {
+            return rc;
+        }
+        rc = sd_bus_start(*ret);
     }
     return rc;
 }
@@ -177,7 +183,9 @@ static int process(struct crash_watch *w)
     if (rc > 0) {
         return uv_timer_start(&w->timer, on_timer, 1, 0);
     }
-    rc = rc == 0 ? sd_bus_get_events(w->bus) : rc;
+    if (rc == 0) {
+        rc = sd_bus_get_events(w->bus);
+    }
     if (rc < 0) {
         return rc;
     }
@@ -189,7 +197,9 @@ static void on_timer(uv_timer_t *timer)
     struct crash_watch *w = timer->data;
     int rc = w->bus == NULL ? connect_bus(w) : 0;
 
-    rc = rc >= 0 ? process(w) : rc;
+    if (rc >= 0) {
+        rc = process(w);
+    }
     if (rc < 0) {
         log_debug("cannot follow the units of systemd: %s", strerror(-rc));
         disconnect(w);

@@ -90,8 +90,14 @@ static int save_lists(const struct key_memory *m, const char *values)
     _cleanup_strbuf_ struct strbuf now = {0}, before = {0}, pending = {0}, changed = {0};
     int rc = file_read(values, SIZE_MAX, &now, NULL);
 
-    rc = rc == 0 ? load(m->dir_fd, KEY_MEMORY_VALUES, &before) : rc;
-    rc = rc == 0 ? load(m->dir_fd, KEY_MEMORY_CHANGED, &pending) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    rc = load(m->dir_fd, KEY_MEMORY_VALUES, &before);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = load(m->dir_fd, KEY_MEMORY_CHANGED, &pending);
     if (rc < 0) {
         return rc;
     }
@@ -102,7 +108,10 @@ static int save_lists(const struct key_memory *m, const char *values)
         (struct key_lists){strbuf_bytes(&before), strbuf_bytes(&now), strbuf_bytes(&pending)},
         &changed);
     rc = save(m->dir_fd, KEY_MEMORY_CHANGED, strbuf_bytes(&changed));
-    return rc == 0 ? save(m->dir_fd, KEY_MEMORY_VALUES, strbuf_bytes(&now)) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return save(m->dir_fd, KEY_MEMORY_VALUES, strbuf_bytes(&now));
 }
 
 int key_memory_begin(struct key_run run, struct key_memory **ret)

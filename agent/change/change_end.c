@@ -22,8 +22,11 @@ int change_reserve_record(const struct change *c)
     _cleanup_strbuf_ struct strbuf frame = {0};
     const int rc = c->checkpoint != NULL ? checkpoint_add_records(&c->log, &next) : 0;
 
+    if (rc != 0) {
+        return rc;
+    }
     record_set_encode(&next, c->s->name, &frame);
-    return rc == 0 ? record_store_reserve(c->dir, frame.len) : rc;
+    return record_store_reserve(c->dir, frame.len);
 }
 
 static int commit(
@@ -43,8 +46,12 @@ static int settle_behind_checkpoint(
     const bool is_inner = checkpoint_is_open(c->checkpoint);
     int rc = checkpoint_cover(c->checkpoint, &c->log, c->record.serial);
 
-    rc = rc == 0 ? change_records_keep_copies(c, NULL) : rc;
-    rc = rc == 0 ? checkpoint_add_records(&c->checkpoint->log, next) : rc;
+    if (rc == 0) {
+        rc = change_records_keep_copies(c, NULL);
+    }
+    if (rc == 0) {
+        rc = checkpoint_add_records(&c->checkpoint->log, next);
+    }
     if (rc < 0) {
         if (!is_inner) { /* without its originals, it must not be committed */
             checkpoint_close(c->checkpoint);

@@ -154,7 +154,9 @@ static int sync_log(struct change *c, struct err *reterr)
 {
     int rc = change_reserve_record(c);
 
-    rc = rc == 0 ? undo_log_sync(&c->log) : rc;
+    if (rc == 0) {
+        rc = undo_log_sync(&c->log);
+    }
     return rc == 0 ? 0 : cannot_save(c, "the previous files", rc, reterr);
 }
 
@@ -184,8 +186,14 @@ static int save_files(struct change *c, struct err *reterr)
             rc = save_file(c, &d, f, reterr);
         }
     }
-    rc = rc == 0 ? write_log(c, reterr) : rc;
-    return rc == 0 && needs_sync(c) ? sync_log(c, reterr) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    rc = write_log(c, reterr);
+    if (rc != 0) {
+        return rc;
+    }
+    return needs_sync(c) ? sync_log(c, reterr) : 0;
 }
 
 /* ---- directories ---- */
@@ -280,7 +288,9 @@ static int put_files(struct change *c, struct err *reterr)
     size_t n = 0;
     int rc = make_missing_directories(c, reterr);
 
-    rc = rc == 0 ? change_units_begin(c, reterr) : rc;
+    if (rc == 0) {
+        rc = change_units_begin(c, reterr);
+    }
     if (rc < 0) {
         return rc;
     }
@@ -293,7 +303,9 @@ static int put_files(struct change *c, struct err *reterr)
     rc = file_put(wishes, n, c->log.is_synced ? OVERWRITE_MOUNTS : OVERWRITE_NEVER, &e);
     if (rc == -EBUSY && !c->log.is_synced) {
         rc = sync_log(c, &e);
-        rc = rc == 0 ? file_put(wishes, n, OVERWRITE_MOUNTS, &e) : rc;
+        if (rc == 0) {
+            rc = file_put(wishes, n, OVERWRITE_MOUNTS, &e);
+        }
     }
     if (rc < 0) {
         return err_set(reterr, rc, "%s", e.text);
@@ -310,7 +322,10 @@ static int make_backups(const struct change *c, struct err *reterr)
     for (const struct change_file *f = c->files; f < c->files + c->n && rc == 0; f++) {
         if (f->keeps_backup && f->kind == CHANGE_REPLACE && f->now.is_file) {
             rc = place_dir_visit(&d, f->dest, reterr);
-            rc = rc == 0 ? place_back_up(&d, f->dest, &f->now, reterr) : rc;
+            if (rc != 0) {
+                return rc;
+            }
+            rc = place_back_up(&d, f->dest, &f->now, reterr);
         }
     }
     return rc;
@@ -330,7 +345,9 @@ int change_swap(struct change *c, struct err *reterr)
 
     decree_assert(c->log.service == NULL);
     rc = save_files(c, reterr);
-    rc = rc == 0 ? make_backups(c, reterr) : rc;
+    if (rc == 0) {
+        rc = make_backups(c, reterr);
+    }
     if (rc < 0) {
         undo_log_remove(&c->log);
         return rc;
@@ -387,8 +404,14 @@ int change_show_sources(struct change *c, struct err *reterr)
     for (size_t i = 0; i < n && rc == 0; i++) {
         rc = list_source(c, &d, files[i], reterr);
     }
-    rc = rc == 0 ? write_log(c, reterr) : rc;
-    rc = rc == 0 ? make_directories(files, n, reterr) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    rc = write_log(c, reterr);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = make_directories(files, n, reterr);
     for (size_t i = 0; i < n && rc == 0; i++) {
         const struct file_wish wish = wish_of(c, files[i]);
 

@@ -136,7 +136,10 @@ static int reapply(struct change *c, struct err *reterr)
 {
     const int rc = change_swap_again(c, reterr);
 
-    return rc == 0 ? change_keep(c, reterr) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return change_keep(c, reterr);
 }
 
 static void run(uv_work_t *request)

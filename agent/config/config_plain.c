@@ -227,7 +227,9 @@ int loader_expand_trees(struct loader *l, const char *path, struct service *s, s
         }
         service_file_deinit(&sections[i]);
     }
-    rc = rc != 0 ? rc : loader_choose_for_host(l, path, s, reterr);
+    if (rc == 0) {
+        rc = loader_choose_for_host(l, path, s, reterr);
+    }
     if (rc == 0) {
         find_shadowed_files(s);
     }

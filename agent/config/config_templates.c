@@ -79,7 +79,10 @@ int loader_read(
     if (l->bundle == NULL) {
         int rc = config_trust_check(&l->trust, path, reterr);
 
-        return rc < 0 ? rc : file_read(path, size_max, ret, reterr);
+        if (rc < 0) {
+            return rc;
+        }
+        return file_read(path, size_max, ret, reterr);
     }
     file = loader_find_text(l, path);
     if (file == NULL && find_similar(l, path) != NULL) {
@@ -160,14 +163,18 @@ static int parse(struct loading *x, struct template **ret, struct err *reterr)
     _cleanup_strbuf_ struct strbuf text = {0};
     int rc = loader_read(x->l, x->path, CONFIG_TEMPLATE_MAX, &text, reterr);
 
-    rc = rc == 0 ? template_parse_as(name, strbuf_bytes(&text), x->syntax, ret, reterr) : rc;
+    if (rc == 0) {
+        rc = template_parse_as(name, strbuf_bytes(&text), x->syntax, ret, reterr);
+    }
     if (rc < 0) {
         return rc;
     }
     x->digest = crc32c(x->digest, text.data, text.len);
     template_lint(*ret, x->l->bundle == NULL, warn_lint, x->l);
     rc = template_load_includes(*ret, load_included, x, reterr);
-    *ret = rc == 0 ? *ret : template_free(*ret);
+    if (rc != 0) {
+        *ret = template_free(*ret);
+    }
     return rc;
 }
 

@@ -199,7 +199,10 @@ int file_copy_link(int from_dir, const char *from, int to_dir, const char *to)
         return 0;
     }
     rc = live_file_open(from_dir, from, &copy);
-    return rc == 0 ? file_copy_keep(&copy, to_dir, to) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return file_copy_keep(&copy, to_dir, to);
 }
 
 /* The length leaves room for a suffix. */

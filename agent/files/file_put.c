@@ -111,7 +111,10 @@ static int fill(int fd, const struct place_dir *d, const struct file_wish *w)
     const int access = file_meta_set_access(fd, w->meta);
     const int rc = access < 0 ? access : write_contents(fd, w);
 
-    return rc < 0 ? rc : finish(fd, d, w, access);
+    if (rc < 0) {
+        return rc;
+    }
+    return finish(fd, d, w, access);
 }
 
 /* ---- drafts ---- */
@@ -336,7 +339,10 @@ static int overwrite(const struct place_dir *d, const struct file_wish *w, int c
         return -errno;
     }
     rc = finish(fd, d, w, access);
-    return rc == 0 && fdatasync(fd) < 0 ? -errno : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return fdatasync(fd) < 0 ? -errno : 0;
 }
 
 static bool may_overwrite(const struct writer *writer, const struct file_wish *w, int cause)

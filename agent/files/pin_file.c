@@ -67,5 +67,8 @@ int pin_file_take_token(
     }
     p.host = host;
     rc = dir_make(state_dir, reterr);
-    return rc < 0 ? rc : pin_file_save(state_dir, &p, reterr);
+    if (rc < 0) {
+        return rc;
+    }
+    return pin_file_save(state_dir, &p, reterr);
 }

@@ -106,12 +106,30 @@ int state_dir_open(struct state_dir *d, struct err *reterr)
             d->path);
     }
     rc = lock(d, reterr);
-    rc = rc == 0 ? make_directories(d, reterr) : rc;
-    rc = rc == 0 ? open_below(d, "replaced", &d->replaced_fd, reterr) : rc;
-    rc = rc == 0 ? open_below(d, "undo", &d->undo_fd, reterr) : rc;
-    rc = rc == 0 ? open_below(d, "undo-inner", &d->inner_undo_fd, reterr) : rc;
-    rc = rc == 0 ? open_below(d, "output", &d->output_fd, reterr) : rc;
-    return rc == 0 && d->stamp_key[0] == '\0' ? make_stamp_key(d, reterr) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    rc = make_directories(d, reterr);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = open_below(d, "replaced", &d->replaced_fd, reterr);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = open_below(d, "undo", &d->undo_fd, reterr);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = open_below(d, "undo-inner", &d->inner_undo_fd, reterr);
+    if (rc != 0) {
+        return rc;
+    }
+    rc = open_below(d, "output", &d->output_fd, reterr);
+    if (rc != 0) {
+        return rc;
+    }
+    return d->stamp_key[0] == '\0' ? make_stamp_key(d, reterr) : 0;
 }
 
 void state_dir_close(struct state_dir *d)

@@ -130,7 +130,9 @@ static int show_entry(const struct directory *d, const char *name)
     } else if (!d->is_overlay) {
         rc = make_empty_file(d->cover, name);
     }
-    rc = rc == 0 ? bind_entry(fd, d->cover, name) : rc;
+    if (rc == 0) {
+        rc = bind_entry(fd, d->cover, name);
+    }
     return rc == -ENOENT ? 0 : rc; /* the host has just removed the entry */
 }
 
@@ -276,9 +278,17 @@ static int cover_directory(struct mounter *m, struct directory *d)
     for (size_t i = 0; i < d->n && rc == 0; i++) {
         rc = cover_file(m, d, &d->places[i]);
     }
-    rc = rc == 0 && d->is_overlay ? show_mounted_files(d) : rc;
-    rc = rc == 0 ? show_entries(d) : rc;
-    return rc == 0 ? mount_fd(d->cover, d->fd, MS_MOVE) : rc;
+    if (rc == 0 && d->is_overlay) {
+        rc = show_mounted_files(d);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    rc = show_entries(d);
+    if (rc != 0) {
+        return rc;
+    }
+    return mount_fd(d->cover, d->fd, MS_MOVE);
 }
 
 static bool needs_cover(const struct directory *d)

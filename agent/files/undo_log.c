@@ -118,9 +118,10 @@ int undo_log_rewrite(struct undo_log *log)
     const int rc = dir_sync_fd(log->fd); /* the names of new copies */
 
     encode_list(log, &b);
-    return rc < 0
-        ? rc
-        : file_replace_at(log->fd, list_name, strbuf_bytes(&b), &file_attrs_private, NULL);
+    if (rc < 0) {
+        return rc;
+    }
+    return file_replace_at(log->fd, list_name, strbuf_bytes(&b), &file_attrs_private, NULL);
 }
 
 /* ---- the directory ---- */
@@ -205,8 +206,12 @@ int undo_log_sync(struct undo_log *log)
 
     (void)for_each_file(log, start_writeback);
     rc = for_each_file(log, sync_file);
-    rc = rc == 0 ? dir_sync_fd(log->fd) : rc;
-    rc = rc == 0 ? dir_sync_fd(log->parent_fd) : rc;
+    if (rc == 0) {
+        rc = dir_sync_fd(log->fd);
+    }
+    if (rc == 0) {
+        rc = dir_sync_fd(log->parent_fd);
+    }
     log->is_synced = rc == 0;
     return rc;
 }

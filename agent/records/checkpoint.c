@@ -151,8 +151,14 @@ int checkpoint_cover(struct checkpoint *p, const struct undo_log *log, uint64_t 
         return checkpoint_reopen(p);
     }
     rc = undo_log_begin(&p->log, p->dir->undo_fd, p->service, base);
-    rc = rc == 0 ? undo_log_write(&p->log) : rc;
-    return rc == 0 ? undo_log_sync(&p->log) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    rc = undo_log_write(&p->log);
+    if (rc != 0) {
+        return rc;
+    }
+    return undo_log_sync(&p->log);
 }
 
 /* The file is written in place, since the disk may have filled up. */
@@ -209,7 +215,9 @@ int checkpoint_commit(struct checkpoint *p, int64_t revision, struct err *reterr
     }
     record.revision = revision;
     rc = move_copies(p);
-    rc = rc == 0 ? record_store_commit(p->dir, p->service, &record, true) : rc;
+    if (rc == 0) {
+        rc = record_store_commit(p->dir, p->service, &record, true);
+    }
     if (rc < 0) {
         return err_because(reterr, rc, "cannot write the record of %s", p->service);
     }

@@ -245,7 +245,10 @@ static int convert(struct conversion *x, const char *service, const struct servi
         rc = protect_original(x, known, &draft);
         record_set_put(ret, path_record_new(&draft));
     }
-    return rc == 0 ? dir_sync_fd(x->dir->replaced_fd) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return dir_sync_fd(x->dir->replaced_fd);
 }
 
 /* An agent that is upgraded during an apply goes on with the checkpoint of its predecessor. */
@@ -324,7 +327,9 @@ static int import_service(struct conversion *x, const char *service, struct serv
     }
     move_hidden_files(x->dir, service);
     rc = convert(x, service, old, &records);
-    rc = rc == 0 ? record_store_commit(x->dir, service, &records, true) : rc;
+    if (rc == 0) {
+        rc = record_store_commit(x->dir, service, &records, true);
+    }
     if (rc < 0) {
         return rc;
     }
@@ -345,7 +350,10 @@ static int visit_services(struct conversion *x, int names_fd,
         _cleanup_(service_record_deinit) struct service_record old = {0};
 
         rc = service_record_load(x->services_fd, names.items[i], &old, NULL);
-        rc = rc == 0 ? visit(x, names.items[i], &old) : rc;
+        if (rc != 0) {
+            return rc;
+        }
+        rc = visit(x, names.items[i], &old);
     }
     return rc;
 }
@@ -360,8 +368,12 @@ int old_records_import(const struct state_dir *dir, struct err *reterr)
     }
     /* The search for hidden files would also take the files of another service's change. */
     rc = visit_services(&x, x.services_fd, undo_old_stages);
-    rc = rc == 0 ? visit_services(&x, dir->undo_fd, import_log) : rc;
-    rc = rc == 0 ? visit_services(&x, x.services_fd, import_service) : rc;
+    if (rc == 0) {
+        rc = visit_services(&x, dir->undo_fd, import_log);
+    }
+    if (rc == 0) {
+        rc = visit_services(&x, x.services_fd, import_service);
+    }
     if (rc < 0) {
         return err_set(reterr, rc,
             "cannot convert the records of an earlier release in %s: %s. Nothing is lost: fix the "

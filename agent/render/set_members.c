@@ -92,7 +92,9 @@ int members_list(const struct service_file *f, const struct template_env *env, s
         env->walk(env->data, strbuf_bytes(&l.parent), add_key, &l);
     }
     strbuf_deinit(&l.parent);
-    rc = rc == 0 ? sort_members(ret, reterr) : rc;
+    if (rc == 0) {
+        rc = sort_members(ret, reterr);
+    }
     if (rc < 0) {
         err_prefix(reterr, "[files %s] with each = %s", f->name, f->each);
     }

@@ -39,7 +39,10 @@ static int list_instances(const struct template_env *env, const struct service_f
     const int rc = template_list_members(
         env, &(struct template_set){.key = key, .add = add_instance, .data = ret}, reterr);
 
-    return rc == 0 ? check_names(section->unit, ret, reterr) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    return check_names(section->unit, ret, reterr);
 }
 
 int unit_mark_append(const struct template_env *env, struct rendered_file *f)

@@ -172,7 +172,9 @@ int host_site_load(const struct host_site *s, struct config_sources from,
     from.host.groups = (const char *const *)s->groups;
     from.bundles = bundles;
     from.host.n_groups = from.n_bundles = s->n;
-    rc = rc < 0 ? rc : services_config_load(&from, ret, reterr);
+    if (rc >= 0) {
+        rc = services_config_load(&from, ret, reterr);
+    }
     for (size_t i = 0; i < s->n; i++) {
         tree_deinit(&files[i]);
         free(texts[i]);

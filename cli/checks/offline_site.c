@@ -118,15 +118,26 @@ int offline_read(
     int r = site_load(s, input->directory, input->cluster, reterr);
 
     take_input(o, input);
-    r = r != 0 ? r : site_check_sizes(s, reterr);
+    if (r == 0) {
+        r = site_check_sizes(s, reterr);
+    }
     if (o->given_secrets != NULL) {
         copy_secrets(o, o->given_secrets);
     } else if (r == 0 && o->has_secrets) {
         r = site_secrets_read(&o->secrets, input->secrets, reterr);
     }
-    r = r != 0 ? r : site_check_secrets(s, &o->secrets, strbuf_bytes(&s->marks), reterr);
-    r = r != 0 ? r : site_check_blanks(&s->values, strbuf_bytes(&s->marks), reterr);
-    r = r != 0 ? r : site_check_marks(s, &o->secrets.values, (struct bytes){0}, reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = site_check_secrets(s, &o->secrets, strbuf_bytes(&s->marks), reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = site_check_blanks(&s->values, strbuf_bytes(&s->marks), reterr);
+    if (r != 0) {
+        return r;
+    }
+    r = site_check_marks(s, &o->secrets.values, (struct bytes){0}, reterr);
     if (r != 0) {
         return r;
     }

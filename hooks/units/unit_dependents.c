@@ -178,8 +178,14 @@ int unit_dependents_note(const struct unit_host *h, const struct unit_tasks *tas
             str_list_put(&unwatched, t->unit);
         }
     }
-    rc = rc == 0 ? add_note(h, NOTE_UNWATCHED, &unwatched) : rc;
-    return rc == 0 ? add_note(h, NOTE_CHANGED, &changed) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    rc = add_note(h, NOTE_UNWATCHED, &unwatched);
+    if (rc != 0) {
+        return rc;
+    }
+    return add_note(h, NOTE_CHANGED, &changed);
 }
 
 /* An optional unit may have gone long ago, so it counts only if it ran before the change. */
