@@ -29,8 +29,11 @@ struct pass {
 
 static struct render_source source_of(struct renderer *r, const struct mirror *m)
 {
-    return (struct render_source){
-        .m = m, .lookups = r->lookups, .recall = &r->recall, .awaits_setup = r->awaits_setup};
+    return (struct render_source){.m = m,
+        .lookups = r->lookups,
+        .recall = &r->recall,
+        .awaits_setup = r->awaits_setup,
+        .is_previewed = r->is_previewed};
 }
 
 static int render_inputs(const struct pass *p, const struct inputs *inputs, struct err *reterr)

@@ -21,8 +21,8 @@ struct renderer {
     struct feed *feed;
     struct marks *marks; /* may be NULL */
     void (*on_event)(struct renderer *r, const struct cycle_event *e);
-    bool forgives;     /* the next render has the refused instances again; it resets this */
-    bool awaits_setup; /* as in struct render_source */
+    bool forgives; /* the next render has the refused instances again; it resets this */
+    bool awaits_setup, is_previewed; /* as in struct render_source */
 
     /* Found. */
     struct rendered files;

@@ -245,7 +245,6 @@ struct service {
     bool repairs_drift;          /* files that somebody changed are written again */
     bool reports_output;         /* the store gets the output of commands, not only their status */
     bool is_elsewhere;           /* it is rendered for another machine */
-    bool is_previewed;           /* errors go to a person on this host, not to the store */
     bool is_confd; /* commands run as with confd: with the agent's environment and directory. A file
                       with an error does not stop the rest */
     uint64_t digest;           /* of the configuration and all templates */

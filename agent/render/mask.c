@@ -344,8 +344,11 @@ void mask_add_service(
     (void)tree_sort(&m->pieces);
     (void)tree_sort(&m->comments);
     (void)service_render(s,
-        (struct render_source){.m = values, .recall = recall, .awaits_setup = true}, &reads, &files,
-        NULL);
+        (struct render_source){.m = values,
+            .recall = recall,
+            .awaits_setup = true,
+            .ignores_minimums = m->ignores_minimums},
+        &reads, &files, NULL);
     if (is_diffed) {
         note_files(m, &files);
     }

@@ -15,6 +15,8 @@ struct mask {
     struct tree names;    /* of the services' units, pages and files; never hidden */
     struct tree derived;  /* further pieces, during mask_add_service */
 
+    bool ignores_minimums; /* given; as in struct render_source, for mask_add_service */
+
     const char *diffed;       /* given, for mask_unknown_lines: the name of a service; or NULL */
     struct tree known_lines;  /* of each render of this service */
     struct tree secret_files; /* the dests of its files with secrets */

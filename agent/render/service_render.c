@@ -416,6 +416,7 @@ static uint64_t timeless_of(struct view real)
                          .lookups = real.lookups,
                          .recall = real.recall,
                          .hides_time = true,
+                         .ignores_minimums = real.ignores_minimums,
                          .result = &other},
             NULL) < 0) {
         return 0;
@@ -438,6 +439,8 @@ int service_render_ungated(const struct service *s, struct render_source from, s
         .hides_time = s->has_stamp || from.hides_time,
         .wants_origins = from.wants_origins,
         .awaits_setup = from.awaits_setup,
+        .is_previewed = from.is_previewed,
+        .ignores_minimums = from.ignores_minimums,
         .result = ret};
     bool is_undecided;
     int rc;
@@ -453,7 +456,7 @@ int service_render_ungated(const struct service *s, struct render_source from, s
         note_branch_off(reads, s->name);
         return 0;
     }
-    if (rc == 0 && !s->parts.grows) { /* it needs all scopes */
+    if (rc == 0 && !from.ignores_minimums && !s->parts.grows) { /* it needs all scopes */
         rc = minimums_check(s, from.m, reterr);
     }
     rc = rc == 0 ? render_files(v, reterr) : rc;

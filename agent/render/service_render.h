@@ -40,6 +40,8 @@ struct render_source {
     bool hides_time;         /* two renders are to be compared */
     bool wants_origins;
     bool awaits_setup;       /* it may create the missing owners */
+    bool is_previewed;       /* errors go to a person on this host, not to the store */
+    bool ignores_minimums;   /* min_keys, and a count in min_instances, are treated as 0 */
 };
 
 struct rendered {

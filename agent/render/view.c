@@ -288,10 +288,10 @@ static void view_catalog(void *data, struct bytes key, bool is_prefix,
 static struct catalog_minimum minimum_of(const struct view *v)
 {
     const bool is_consul = template_dialect(v->f->template) == TEMPLATE_CONSUL;
+    const int count = v->ignores_minimums ? 0 : v->s->min_instances.count;
 
     return (struct catalog_minimum){
-        .count = v->s->min_instances.count >= 0 ? (unsigned)v->s->min_instances.count : !is_consul,
-        .percent = v->s->min_instances.percent};
+        .count = count >= 0 ? (unsigned)count : !is_consul, .percent = v->s->min_instances.percent};
 }
 
 static const struct catalog_memory *view_recall(
@@ -436,7 +436,7 @@ struct template_env view_env(struct view *v)
         .on_derived = v->reads != NULL && v->reads->on_derived != NULL ? view_derived : NULL,
         .fact = view_fact,
         .knows = v->f->finds_keys ? view_knows : NULL,
-        .hides_built_keys = !s->is_previewed,
+        .hides_built_keys = !v->is_previewed,
         .catalog = view_catalog,
         .has_foreign_catalog = consul_fills_mirror(v->m),
         .instances_min = minimum_of(v).count,

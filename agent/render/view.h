@@ -26,7 +26,8 @@ struct view {
     const char *stamp;       /* "" in the render that yields the stamp */
     struct layer_shapes *shapes;
     bool hides_time, seeks_free_keys, wants_origins, awaits_setup;
-    struct rendered *result; /* gets warnings and stand-ins */
+    bool is_previewed, ignores_minimums; /* as in struct render_source */
+    struct rendered *result;             /* gets warnings and stand-ins */
 
     size_t n_found, n_missed; /* all five as in struct rendered_file */
     bool has_empty_list, is_secret, has_no_value;

@@ -244,8 +244,10 @@ void runner_init_values(struct runner *r)
     static const struct feed_handler handler = {on_key, on_news};
 
     feed_init(&r->feed, r->env->feeds, r->s, &handler);
-    r->renderer =
-        (struct renderer){.feed = &r->feed, .marks = r->env->marks, .on_event = on_render_event};
+    r->renderer = (struct renderer){.feed = &r->feed,
+        .marks = r->env->marks,
+        .on_event = on_render_event,
+        .is_previewed = r->env->preview != NULL};
     renderer_init(&r->renderer, r->env->command.loop);
     kept_recall_load(r->env->dir, r->s->name, &r->renderer.recall);
 }

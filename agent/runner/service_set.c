@@ -435,7 +435,6 @@ static void drop_services(struct service_set *set, const struct services_config 
 
 static void apply_options(const struct agent_options *o, struct service *s)
 {
-    s->is_previewed = o->preview != PREVIEW_NONE;
     if (o->sync_only) {
         command_set(&s->check, NULL);
         command_set(&s->reload, NULL);

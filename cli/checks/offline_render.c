@@ -301,7 +301,8 @@ static void mask_text(struct mask *mask, char **text)
 /* A template may build the name of a key from a secret. */
 static void mask_messages(const struct renders *a, struct rendered *r, struct err *error)
 {
-    _cleanup_mask_ struct mask mask = {.marks = strbuf_bytes(&a->o->site.marks)};
+    _cleanup_mask_ struct mask mask = {
+        .marks = strbuf_bytes(&a->o->site.marks), .ignores_minimums = true};
 
     mask_add_service(&mask, a->s, a->source.m, NULL);
     mask_text(&mask, &error->text);
@@ -317,16 +318,15 @@ int offline_render(struct offline *o, struct service *s, struct rendered *ret, b
     struct mirror *m = mirror_for(o, s);
     struct renders a = {.o = o,
         .s = s,
-        .source = {.m = m, .hides_time = o->hides_time, .wants_origins = o->wants_origins},
+        .source = {.m = m,
+            .hides_time = o->hides_time,
+            .wants_origins = o->wants_origins,
+            .is_previewed = true,
+            .ignores_minimums = true},
         .lacks_labels = s->host->labels[0] == '\0' && calls(o, s, "hostLabel")};
     int rc;
 
     note_unknowns(o, s);
-    s->is_previewed = true;
-    s->min_instances.count = 0;
-    for (size_t i = 0; i < s->n_minimums; i++) {
-        s->minimums[i].n_keys = 0;
-    }
     complete_host(o, s, false);
     rc = render(&a, NULL, ret, reterr);
     if (rc < 0 && a.lacks_labels) {
@@ -349,6 +349,7 @@ void offline_fill_mask(const struct offline *o, const struct service *s, struct 
 {
     struct mirror *m = mirror_for(o, s);
 
+    mask->ignores_minimums = true;
     mask_add_service(mask, s, m, NULL);
     (void)mirror_free(m);
 }
