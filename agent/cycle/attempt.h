@@ -1,4 +1,10 @@
-/* An attempt takes staged files to their verdict. Pure, and a part of the cycle (cycle.h).
+/* New files can break a running service. An attempt checks the staged files, swaps them in,
+ * reloads and verifies the service, and rolls back if the files are at fault. It is a part of
+ * the cycle (cycle.h), and does no I/O.
+ *
+ * Example: a new nginx.conf passes `nginx -t`, but verify fails after the reload. The attempt
+ * restores the previous file and reloads again. Now verify passes, so the attempt ends with
+ * END_REFUSED.
  *
  *     CHECKING -> SAMPLING -> BASELINE -> SWAPPING -> RELOADING -> VERIFYING -> ACCEPTING
  *        |                                               |         |  ^  |
@@ -27,8 +33,8 @@ enum attempt_state {
     ATTEMPT_CHECKING,
     ATTEMPT_CLAIMING,    /* the checks have ended before the answer to the claim */
     ATTEMPT_CONTROLLING, /* a failed check runs again, with the present files */
-    ATTEMPT_SAMPLING,    /* does the announced instance pass before the swap? */
-    ATTEMPT_BASELINE,    /* does verify pass before the swap? */
+    ATTEMPT_SAMPLING,    /* tests whether the announced instance passes before the swap */
+    ATTEMPT_BASELINE,    /* tests whether verify passes before the swap */
     ATTEMPT_READY,       /* all services of a proposal end these tests before any of them swaps */
     ATTEMPT_STOPPING_UNITS,
     ATTEMPT_SWAPPING,
@@ -39,7 +45,7 @@ enum attempt_state {
     ATTEMPT_CONFIRMING, /* the announced instance must pass again */
     ATTEMPT_PAUSING,    /* between two tries of verify */
     ATTEMPT_SETTLING,   /* between the first success and the second verify */
-    ATTEMPT_DIAGNOSING, /* the reload fails with all files: does the service still work? */
+    ATTEMPT_DIAGNOSING, /* the reload fails with new and previous files; verify tests the service */
     ATTEMPT_ACCEPTING,
     ATTEMPT_RESTORING,
     ATTEMPT_REFUSING,
@@ -50,21 +56,23 @@ enum attempt_state {
 
 enum attempt_end {
     END_TAKEN,   /* the service has the rendered files */
-    END_REFUSED, /* it shall not get them again before something changes */
-    END_FAILED,  /* the failure may pass: try again after a while */
+    END_REFUSED, /* the files are not tried again until something changes */
+    END_FAILED,  /* the failure may be temporary: try again after a while */
     END_AGAIN,   /* no verdict: begin a new cycle at once */
     END_STOPPED,
 };
 
-/* The service before the swap. If it fails with all files afterwards, this decides the verdict. */
+/* The health of the service before the swap. If the service later fails with both the new and
+ * the previous files, this health decides whether the change is to blame. */
 enum health {
-    HEALTH_UNKNOWN, /* nobody has asked, or the service is down by itself */
+    HEALTH_UNKNOWN, /* no test has run, or the service was down already */
     HEALTH_UP,
-    HEALTH_FALLEN,        /* down since a change that is still held */
-    HEALTH_CANNOT_RELOAD, /* up before and after, but it takes no files */
+    HEALTH_FALLEN,        /* down since an earlier change, which the rollout still holds */
+    HEALTH_CANNOT_RELOAD, /* up before and after the swap, but each reload fails */
 };
 
-/* A canary stages and checks its files while the store decides about its turn. */
+/* Whether this host has its turn in the rollout. A canary claims the turn, and already stages
+ * and checks its files while the store decides about the claim. */
 enum turn { TURN_NONE, TURN_CLAIMED, TURN_LOST, TURN_GIVEN };
 
 enum live_files { FILES_PRESENT, FILES_NEW, FILES_BACK };
@@ -75,7 +83,7 @@ enum stop { STOP_NONE, STOP_ASKED, STOP_ABANDONS };
 enum last_reload {
     LAST_RELOAD_NONE,
     LAST_RELOAD_OK,
-    LAST_RELOAD_SKIPPED, /* its unit does not run */
+    LAST_RELOAD_SKIPPED, /* the unit is stopped, so nothing was reloaded */
     LAST_RELOAD_FAILED,  /* the reload fails, but verify passes */
     LAST_RELOAD_DOWN,
 };
@@ -84,26 +92,29 @@ enum last_reload {
  * begun in this time; the fifth is for the rollback. */
 enum { ATTEMPT_RESTARTS_MAX = 4, ATTEMPT_RESTARTS_WINDOW_MS = 10 * 1000 };
 
-/* Live keys wait only so long for a test whose last run has used up its whole timeout. */
+/* If the last run of a health test timed out, a change of live keys waits only this long for the
+ * test before the swap. */
 enum { ATTEMPT_HANGING_TEST_MS = 700 };
 
-/* Outlives the attempts of a service. */
+/* What a service remembers from one attempt to the next. */
 struct attempt_memory {
     uint64_t chance; /* the state of a random generator, for the spread of retries */
     uint64_t check_took_ms;
     uint64_t reloads_ms[ATTEMPT_RESTARTS_MAX]; /* when the last reloads began; a ring */
     size_t n_reloads;
-    enum last_reload last_reload; /* since cycle_resume */
-    bool has_failed_write;        /* at the last try */
-    bool was_turn_cut; /* the pending reload has run, but the old process may still answer */
-    bool is_broken;    /* the host cannot judge a change */
-    struct finding why_broken; /* why, if a control has said so */
+    enum last_reload last_reload; /* cycle_resume resets it */
+    bool has_failed_write;        /* the last job that wrote files has failed */
+    /* The agent restarted during its turn as a canary. The pending reload has run since, but the
+     * old process may still answer. */
+    bool was_turn_cut;
+    bool is_broken;            /* the host cannot judge a change */
+    struct finding why_broken; /* the reason for is_broken, if it is known */
 };
 
 struct attempt_check {
     uint64_t began_ms;
     bool has_failed, is_obsolete, has_late, is_empty;
-    bool has_failed_before_swap; /* without reading the new files */
+    bool has_failed_before_swap; /* the check failed in the trial without reading the new files */
 };
 
 struct attempt_verify {
@@ -113,22 +124,25 @@ struct attempt_verify {
     bool is_second;
 };
 
-/* Begin with {0}. The cycle sets the first block, and only reads the rest. */
+/* Initialize with {0}. The cycle sets the members down to follows_cycle, and only reads the
+ * rest. */
 struct attempt {
     enum turn turn;
-    enum rollout_role role; /* of TURN_GIVEN */
+    enum rollout_role role; /* the role of this host, once turn is TURN_GIVEN */
     enum stop stop;
     bool is_interrupted;
     struct staged staged;
-    bool is_unstarted;  /* the service cannot have run yet */
-    bool is_newcomer;   /* also as a follower, it may get values that no canary has proven */
+    bool is_unstarted; /* the service cannot have run yet */
+    /* The host has no earlier files or values. Even as a follower, it may get values that no
+     * canary has tested. */
+    bool is_newcomer;
     bool is_live_only;  /* only live keys change */
     bool follows_cycle; /* another cycle for the same values has just ended */
 
     enum attempt_state state;
-    enum attempt_end end;    /* in ATTEMPT_DONE */
+    enum attempt_end end;    /* the result, valid in ATTEMPT_DONE */
     struct finding failure;  /* why the new files have failed */
-    const char *summary;     /* of END_FAILED, for the log */
+    const char *summary;     /* describes END_FAILED in the log */
     struct finding progress; /* for the status, while a step takes long */
     uint64_t deadline_ms;    /* 0: none */
 
@@ -137,15 +151,15 @@ struct attempt {
     bool has_reloaded;   /* a reload has begun */
     bool is_unproven;    /* the unit is stopped, and has not read the live files */
     bool stays_down;     /* the previous files are back, and fail too */
-    bool skips_verify;   /* it has failed before this change of live keys */
-    bool asks_former;    /* the new verify cannot judge the previous files */
-    bool needs_instance; /* it has passed before the swap, or before a cut turn */
-    bool was_crashing;   /* before the last reload */
+    bool skips_verify;   /* verify was failing before this change of live keys */
+    bool asks_former;    /* the previous definition's verify judges the previous files */
+    bool needs_instance; /* the announced instance must pass after the reload */
+    bool was_crashing;   /* the unit was crashing before the last reload */
     struct attempt_check check;
     struct attempt_verify verify;
-    enum attempt_state after_stop; /* of ATTEMPT_STOPPING_UNITS */
+    enum attempt_state after_stop; /* the state that follows ATTEMPT_STOPPING_UNITS */
     bool has_stopped_units, must_start_units;
-    bool is_final; /* the record remembers the refusal */
+    bool is_final; /* the refusal is saved in the record of the service */
 };
 
 /* The arguments of a step. */
@@ -159,16 +173,20 @@ struct attempt_step {
     int64_t revision; /* for the log */
 };
 
+/* Begins the attempt, and puts its first work into s->action. */
 void attempt_start(const struct attempt_step *s);
-/* Any event of the cycle, after the cycle has noted turn and stop. */
+/* Handles an event of the cycle, and puts the next work into s->action. The cycle must update
+ * a->turn and a->stop first. has_news says that newer values are waiting. */
 void attempt_step(const struct attempt_step *s, bool has_news);
 void attempt_deinit(struct attempt *a);
 
-/* The check has failed with the current files too, before the swap. So the cause lies with the
- * host and may go away, and the failure must not hold the change for other hosts. */
+/* Returns whether the check failed before the swap without reading the new files. Then the cause
+ * lies with the host and may go away, so the failure must not hold the change for other hosts. */
 bool attempt_check_fails_anyway(const struct attempt *a);
-/* How long a change must wait until its restart may begin. */
+/* Returns how long a change must wait so that its restart stays within systemd's start limit, or
+ * 0. */
 uint64_t attempt_restart_wait_ms(const struct attempt_memory *m, const struct cycle_facts *f);
+/* Returns the pause before the next retry, with random jitter. */
 uint64_t attempt_backoff_ms(struct attempt_memory *m, const struct backoff *b, unsigned failures);
 
 #endif

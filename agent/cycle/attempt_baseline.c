@@ -29,7 +29,8 @@ uint64_t attempt_baseline_timeout_ms(const struct attempt_step *s, enum sign_id 
     return is_cut_short(s, id, s->facts->now_ms) ? MIN(ms, (uint64_t)ATTEMPT_HANGING_TEST_MS) : ms;
 }
 
-/* Only the whole timeout tells a hanging test from a slow test. */
+/* Tells the monitor whether the test hangs. A run that hit a shortened timeout is not reported,
+ * since the test may only be slow. */
 static void note_hang(const struct attempt_step *s, enum sign_id id)
 {
     const bool timed_out = s->event->command.timed_out;
@@ -48,9 +49,9 @@ static void swap(const struct attempt_step *s)
     }
 }
 
-/* Without a test, "up" is a guess. It counts only if other hosts wait, or just after another cycle:
- * a wrong guess then holds a good change, and the opposite guess would hand a deadly change to the
- * next host. */
+/* Without a health test, "up" is only a guess. The attempt trusts it only if other hosts wait,
+ * or on a canary just after another round. A wrong guess then holds a good change, whereas the
+ * opposite guess would hand a harmful change to the next host. */
 static bool trusts_health(const struct attempt_step *s)
 {
     if (attempt_has_verify(s) || s->a->needs_instance) {
@@ -66,7 +67,8 @@ static void swap_with_health(const struct attempt_step *s, bool is_up)
     s->memory->is_broken = !is_up;
     s->action->notices |= NOTICE_HEALTH;
     if (is_up ? a->role == ROLE_UNJUDGED : a->role == ROLE_CANARY && !a->is_unstarted) {
-        attempt_finish(s, END_AGAIN); /* the turn was given to a host with the other health */
+        /* the rollout chose this role for a host of different health, so ask again */
+        attempt_finish(s, END_AGAIN);
         return;
     }
     if (is_up && trusts_health(s)) {
@@ -77,14 +79,16 @@ static void swap_with_health(const struct attempt_step *s, bool is_up)
     attempt_write(s, ATTEMPT_SWAPPING);
 }
 
-/* A canary has not been seen down. A reload is pending only if a restart has cut its turn, and a
- * test may then fail because of its own change. */
+/* Returns whether the agent restarted in the middle of its turn as a canary. A canary was
+ * healthy when it was chosen, so a pending reload can only come from that turn. A health test
+ * may then fail because of the change itself. */
 static bool is_turn_cut(const struct attempt *a)
 {
     return a->staged.needs_reload && a->role == ROLE_CANARY && a->staged.was_taken;
 }
 
-/* A failed instance then says nothing about the present files. */
+/* Returns whether the service may run files that were never verified. A failing instance then
+ * does not show that the service was down before the change. */
 static bool runs_untested_files(const struct attempt_step *s)
 {
     if (s->a->role == ROLE_REFUSER) {
@@ -93,7 +97,8 @@ static bool runs_untested_files(const struct attempt_step *s)
     return is_turn_cut(s->a) || (s->a->role == ROLE_CANARY && s->memory->was_turn_cut);
 }
 
-/* For the verdict of a rollout. */
+/* Returns whether the attempt must find the health before the swap, which the verdict for a
+ * rollout needs. */
 static bool needs_health(const struct attempt_step *s)
 {
     if (s->facts->policy.knows_health || !s->facts->has_rollout) {
@@ -102,7 +107,8 @@ static bool needs_health(const struct attempt_step *s)
     return !s->a->is_unstarted || s->facts->has_verify;
 }
 
-/* The first files of a service must pass, whatever was before. */
+/* A change of live keys may ignore a verify that fails already. The first files of a service
+ * never do: they must pass. */
 static bool may_skip_verify(const struct attempt *a)
 {
     return a->is_live_only && !a->staged.is_first && a->staged.revision != 0;
@@ -135,7 +141,9 @@ void attempt_find_baseline(const struct attempt_step *s)
     }
 }
 
-/* After a failed baseline. A follower needs no guess: its canary has proven the new verify. */
+/* The new verify may fail only because the new files are not in place yet. Returns whether to
+ * repeat the baseline with the previous definition. A follower skips this if that definition has
+ * no verify, since its canary has tested the new verify. */
 static bool needs_former(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;

@@ -9,7 +9,8 @@ enum { CHECK_GRACE_MS = 2000 };
 void attempt_check(const struct attempt_step *s)
 {
     attempt_move(s, ATTEMPT_CHECKING, WORK_CHECK);
-    s->a->deadline_ms = s->facts->now_ms + CHECK_GRACE_MS; /* for news that have come already */
+    /* wakes the attempt in case newer values are waiting already */
+    s->a->deadline_ms = s->facts->now_ms + CHECK_GRACE_MS;
 }
 
 void attempt_refuse_by_check(const struct attempt_step *s)
@@ -41,7 +42,8 @@ void attempt_control_check(const struct attempt_step *s)
     }
 }
 
-/* The result of the checks counts only in the turn of this host. */
+/* Chooses the step after the checks. A canary first waits for the answer to its claim, since the
+ * result of the checks counts only if this host has the turn. */
 void attempt_before_swap(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;

@@ -127,7 +127,7 @@ static void after_work(const struct attempt_step *s)
     }
 }
 
-/* A stop waits for jobs and reloads, and for nothing else. */
+/* When the agent stops, it waits for file jobs and reloads, and cancels all other work. */
 static void on_stop(const struct attempt_step *s)
 {
     const unsigned canceled = IN(STOPPING_UNITS) | IN(CHECKING) | IN(CONTROLLING) | IN(SAMPLING) |
@@ -146,7 +146,8 @@ static void on_stop(const struct attempt_step *s)
         s->action->notices |= NOTICE_ABANDON;
         attempt_finish(s, s->a->end);
     } else if (state == ATTEMPT_RELOADING && s->a->stop == STOP_ABANDONS) {
-        /* A reload that restarts the agent would be repeated for ever otherwise. */
+        /* The reload counts as done. Otherwise a reload that restarts the agent would be
+         * repeated forever. */
         s->action->notices |= NOTICE_ABANDON;
         attempt_conclude_working(s);
     }
@@ -170,7 +171,8 @@ static bool only_waits(const struct attempt *a)
     return ((IN(READY) | IN(YIELDING) | IN(PAUSING) | IN(SETTLING)) >> a->state & 1) != 0;
 }
 
-/* Ends the running command, and then the attempt. A reload gets some time. */
+/* After EVENT_INTERRUPT, cancels the running command and then ends the attempt. A reload may run
+ * until its deadline first, and a restart is not canceled. */
 static void step_interrupted(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
@@ -186,8 +188,9 @@ static void step_interrupted(const struct attempt_step *s)
     }
 }
 
-/* A canary has proven these files, and a dead backend must leave them. A configured settle, which
- * shows as progress, stays. */
+/* Returns whether a change of live keys may end the wait for the second verify early. A follower
+ * may do so: a canary has tested these files, and a dead backend must leave them soon. A wait
+ * from the option `settle`, which sets a->progress, is never shortened. */
 static bool may_cut_settling(const struct attempt *a)
 {
     if (a->state != ATTEMPT_SETTLING || finding_is_set(&a->progress)) {

@@ -64,7 +64,8 @@ void attempt_wait_in(const struct attempt_step *s, enum attempt_state state, uin
     s->a->deadline_ms = s->facts->now_ms + ms;
 }
 
-/* After an interruption, the rollback or the next agent starts the units. */
+/* Ends the attempt, but first starts any units that it has stopped. If the attempt is
+ * interrupted or abandoned, the rollback or the next agent starts them. */
 void attempt_finish(const struct attempt_step *s, enum attempt_end how)
 {
     struct attempt *a = s->a;
@@ -98,7 +99,8 @@ static void start_write(const struct attempt_step *s, enum attempt_state state)
 void attempt_write(const struct attempt_step *s, enum attempt_state state)
 {
     struct attempt *a = s->a;
-    /* A full disk must not interrupt the units at each retry. They then stop after the swap. */
+    /* Units usually stop before the files are written. After a failed write they stop only after
+     * the swap, so that a full disk does not interrupt them at each retry. */
     const bool retries_write = s->memory->has_failed_write && !s->facts->policy.knows_health;
 
     a->must_start_units = a->staged.has_units;
@@ -137,8 +139,9 @@ void attempt_show_progress(const struct attempt_step *s, enum service_state stat
     s->action->notices |= NOTICE_STATUS;
 }
 
-/* A version may bring files and their verify together, as with a new port. With this verify as the
- * control all hosts would look broken, and would take the files without a canary. */
+/* A version may change the files and verify together, for example to a new port. The new verify
+ * then fails with the previous files, so all hosts would look broken and take the files without
+ * a canary. So the previous verify judges the previous files. */
 bool attempt_uses_former(const struct attempt *a)
 {
     return a->asks_former && (a->files != FILES_NEW || a->turn != TURN_GIVEN);
@@ -169,7 +172,8 @@ void attempt_start_test(const struct attempt_step *s, enum attempt_state state, 
     s->a->verify.run_began_ms = s->facts->now_ms;
 }
 
-/* A service which has never run, or has lost its files in a reboot, was not stopped by anybody. */
+/* A change of live keys does not start a unit that somebody has stopped. This does not apply to
+ * a service that has never run, or has lost its files in a reboot: nobody has stopped it. */
 bool attempt_only_follows_live_keys(const struct attempt *a)
 {
     return a->is_live_only && a->staged.was_taken && !a->staged.is_first;

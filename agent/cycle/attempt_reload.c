@@ -5,7 +5,7 @@
 
 enum { YIELD_MS = 2000 };
 
-/* Without its files, a service may well fail to reload. */
+/* A removed service may fail to reload because its files are gone, so that failure is ignored. */
 static bool ignores_reload(const struct attempt_step *s)
 {
     return s->facts->is_retired && s->a->files != FILES_BACK;
@@ -36,8 +36,9 @@ static bool is_rollback(const struct attempt_step *s)
                                 : s->a->files == FILES_BACK && !s->a->is_live_only;
 }
 
-/* The stopped unit may be a mere exporter beside the program. A test that has passed just before
- * shows that the program runs. */
+/* Returns whether the reload has reached the program. If the reload found a stopped unit, that
+ * unit may be only an exporter beside the program. For live keys, a health test that passed just
+ * before shows that the program runs. */
 static bool has_reached_program(const struct attempt_step *s)
 {
     if (!s->event->command.found_stopped) {
@@ -56,7 +57,8 @@ void attempt_after_reload(const struct attempt_step *s)
     const bool is_spared = attempt_only_follows_live_keys(a) && a->files != FILES_BACK;
 
     a->is_unproven = !has_reached_program(s);
-    /* The previous process has lived until now. */
+    /* Crashes up to now belong to the process that ran before this reload, so they must not
+     * count against the files that are in place now. */
     if (is_rollback(s) || (a->was_crashing && !a->is_live_only)) {
         judge_forget_crashes(&s->monitor->judge);
     }
@@ -71,7 +73,8 @@ void attempt_after_reload(const struct attempt_step *s)
     }
 }
 
-/* A stop still reloads the previous files. For all other files, the record keeps it pending. */
+/* Returns whether a stopping agent skips the reload. After a rollback it still reloads the
+ * previous files. In all other cases the record keeps the reload pending for the next start. */
 static bool stops_before_reload(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
@@ -88,7 +91,7 @@ void attempt_yield(const struct attempt_step *s)
     s->a->deadline_ms = s->facts->now_ms + YIELD_MS;
 }
 
-/* Live keys reach all hosts at once, and must not wait. */
+/* A change of live keys does not drain: it reaches all hosts at once, and must not wait. */
 static bool needs_drain(const struct attempt_step *s)
 {
     return s->facts->drains && s->a->stop == STOP_NONE && !s->a->is_live_only;
@@ -111,7 +114,8 @@ void attempt_after_yield(const struct attempt_step *s)
     const struct judge_question crashes = {.now_ms = s->facts->now_ms, .crashes = JUDGE_CRASHES};
 
     s->a->was_crashing = judge_finds_failure(&s->monitor->judge, &crashes, NULL);
-    if (!s->a->skips_verify) { /* else the outage goes on */
+    if (!s->a->skips_verify) {
+        /* if verify was failing already, the monitor keeps counting that outage */
         monitor_expect_reload(s->monitor, s->a->is_live_only);
     }
     if (stops_before_reload(s)) {
@@ -123,7 +127,8 @@ void attempt_after_yield(const struct attempt_step *s)
     }
 }
 
-/* A restart may take minutes, so the agent ends no reload. The operator decides. */
+/* A restart may take minutes, so the agent does not cancel a long reload. It shows the reload in
+ * the status, and the operator decides. */
 void attempt_report_long_reload(const struct attempt_step *s)
 {
     struct attempt *a = s->a;

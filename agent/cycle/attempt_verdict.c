@@ -15,8 +15,9 @@ bool attempt_check_fails_anyway(const struct attempt *a)
     return a->check.has_failed && a->check.has_failed_before_swap && !a->check.is_obsolete;
 }
 
-/* The service works with its previous files. But it may have been down, and have started only now.
- */
+/* Returns whether the rollback proves that the new files are wrong, so that the refusal is
+ * final. Working with the previous files is not always proof: the service may have been down,
+ * and may have started only now. */
 static bool is_proof(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
@@ -55,8 +56,9 @@ void attempt_conclude_working(const struct attempt_step *s)
     }
 }
 
-/* The previous files fail as well. They stay if the change is to blame, so that the service can be
- * started. A service that was dead already has not judged the new files. */
+/* Handles a service that fails with its previous files too. If the change is to blame, the
+ * previous files stay, so that an operator can start the service. If the service was down
+ * already, it could not judge the new files, and they are put in place again. */
 void attempt_conclude_down(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
@@ -74,7 +76,7 @@ void attempt_conclude_down(const struct attempt_step *s)
         refuse(s, a->health == HEALTH_UP, true);
     } else if (a->health == HEALTH_CANNOT_RELOAD && !a->staged.needs_reload &&
         s->facts->is_awaited) {
-        refuse(s, false, true); /* the next canary decides */
+        refuse(s, false, true); /* the refusal is not final, so the next canary decides */
     } else {
         attempt_write(s, ATTEMPT_REAPPLYING);
     }
@@ -109,8 +111,9 @@ static bool may_be_cause(const struct attempt_step *s, bool is_judged)
     return attempt_blames_change(a) || (is_judged && !a->staged.is_first);
 }
 
-/* is_judged: false if a reload did not end by itself. This says nothing about the files, but it may
- * hang on the next host too. */
+/* Decides what follows a failed reload or verify. is_judged is false if the reload timed out or
+ * gave no result. That does not prove the files wrong, but a service that was up still rolls
+ * back, since the reload may hang on the next host too. */
 void attempt_conclude_failing(const struct attempt_step *s, bool is_judged)
 {
     const struct attempt *a = s->a;

@@ -4,11 +4,13 @@
  * nothing. The previous files stay at hand until a second success. */
 #include "attempt_phases.h"
 
-/* Between two tries of verify. nginx needs some milliseconds to change over. */
+/* The pauses between two tries of verify. They start short, since nginx needs only some
+ * milliseconds to switch to new files. */
 static const struct backoff verify_pauses = {10, 250};
 
-/* Live keys are not to blame for an old trouble, and must not be kept out by it. A version that is
- * given to a broken host has its excuse from the coordinator. */
+/* Returns how many crashes fail the change, or 0 if crashes do not count. They do not count
+ * against live keys, which an older problem must not block. Nor do they count if the unit was
+ * crashing before, except in an apply, where the facts bring any excuse. */
 static unsigned crashes_max(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
@@ -72,7 +74,7 @@ static bool settles_for_other_hosts(const struct attempt_step *s)
     return s->facts->settle_ms != 0 && s->a->turn == TURN_GIVEN && s->facts->is_awaited;
 }
 
-/* 0: the first success decides. */
+/* Returns the time to wait before the second verify, or 0 if no further verify is needed. */
 static uint64_t time_to_second_verify_ms(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
@@ -105,7 +107,8 @@ static void after_success(const struct attempt_step *s)
         return;
     }
     attempt_wait_in(s, ATTEMPT_SETTLING, ms);
-    /* A report of each short wait would double the writes of a fleet. */
+    /* Only a wait that other hosts depend on shows in the status. Reporting each short wait
+     * would double the writes of a fleet. */
     if (settles_for_other_hosts(s)) {
         attempt_show_progress(s, SERVICE_RELOADING, "the change settles on this host");
     }
@@ -151,7 +154,8 @@ static void retry_verify(const struct attempt_step *s)
         attempt_reload(s); /* HAProxy misses a signal while it still handles the previous signal */
         return;
     }
-    if (a->verify.n_failed == 0 && a->files != FILES_BACK) { /* a stop may cut the retries short */
+    if (a->verify.n_failed == 0 && a->files != FILES_BACK) {
+        /* Keep the reason now, since the agent may stop before the retries end. */
         attempt_keep_failure(s, SERVICE_VERIFY_FAILED);
     }
     attempt_wait_in(
@@ -166,7 +170,8 @@ static bool is_excused(const struct attempt_step *s, enum sign_id id)
     return id == SIGN_VERIFY ? s->facts->excuses.verify : s->facts->excuses.instance;
 }
 
-/* Even an excused sign gets its time: the next host must not restart before this host serves. */
+/* A test whose failure is excused is still retried until its timeout, so that the next host does
+ * not restart before this host serves again. */
 static bool has_had_its_time(const struct attempt_step *s, enum sign_id id)
 {
     return s->event->command.is_final ||
@@ -190,7 +195,7 @@ void attempt_after_verify(const struct attempt_step *s)
     /* A program that rejects its files may exit with 0. Its unit then looks stopped on purpose. */
     const bool ok = e->ok && !(e->command.found_stopped && attempt_blames_change(a));
 
-    if (!ok && a->stop != STOP_NONE) { /* the stop has ended this run */
+    if (!ok && a->stop != STOP_NONE) { /* the run failed because the stopping agent canceled it */
         attempt_stop_verifying(s);
         return;
     }

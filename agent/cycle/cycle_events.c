@@ -15,7 +15,8 @@ static void step_at_rest(struct round_step *s, enum cycle_event_kind kind)
         round_start_attempt(s);
     } else if (kind == EVENT_TIMER && s->event->ok && c->state == CYCLE_IDLE && !c->lacks_values) {
         round_set_timer(
-            s, ROUND_PATHS_MS); /* a needless render would change a file that shows the time */
+            /* no local file has changed; a render would rewrite files that print the time */
+            s, ROUND_PATHS_MS);
     } else if (kind == EVENT_TIMER || (kind == EVENT_LOOK && c->state == CYCLE_IDLE)) {
         c->values.tried = kind == EVENT_TIMER ? 0 : c->values.tried;
         round_begin(s);
@@ -54,7 +55,8 @@ static void step_asking(struct round_step *s, enum cycle_event_kind kind)
         c->values.tried = kind == EVENT_TIMER ? 0 : c->values.tried;
         round_begin_again(s);
     } else if (kind == EVENT_CLAIM && !c->attempt.staged.is_refused) {
-        /* Refused files have nothing to prepare, and their verdict needs the turn. */
+        /* Files that were refused before are not staged early: there is nothing to check, and
+         * their verdict needs the turn. */
         c->attempt.turn = TURN_CLAIMED;
         round_stage_in_turn(s);
     } else if (kind == EVENT_GO) {
@@ -91,7 +93,8 @@ static bool brings_news(const struct round_step *s, enum cycle_event_kind kind)
     return kind == EVENT_WAKE || kind == EVENT_RETRY;
 }
 
-/* Notes what an event means in each state. Returns its kind for the present state. */
+/* Records the effects of an event that are the same in every state: stops, halts and news.
+ * Returns the kind of event that the current state must handle. */
 static enum cycle_event_kind note(struct round_step *s)
 {
     struct cycle *c = s->c;
@@ -178,7 +181,8 @@ static void step_round(struct round_step *s, enum cycle_event_kind kind)
     }
 }
 
-/* The shell ends a run of the monitor first. */
+/* Returns whether this work must not overlap a health test of the monitor. The runner cancels
+ * such a test first. */
 static bool runs_alone(enum cycle_work work)
 {
     return work == WORK_STOP_UNITS || work == WORK_SWAP || work == WORK_VERIFY;

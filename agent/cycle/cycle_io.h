@@ -1,4 +1,8 @@
-/* What goes into the cycle of a service, and what comes out. cycle.h explains the machine. */
+/* The cycle (cycle.h) does no I/O, so the runner and the simulator talk to it through the types
+ * in this file. Facts and an event go in, and an action comes out.
+ *
+ * Example: the cycle returns WORK_RELOAD. The runner runs the reload command, and then sends
+ * EVENT_DONE with `ok` and `command` filled in. */
 #ifndef DECREE_AGENT_CYCLE_IO_H
 #define DECREE_AGENT_CYCLE_IO_H
 
@@ -9,67 +13,75 @@
 
 /* ---- in ---- */
 
-/* How a round treats new files. {0} is for values and definitions that are stored. */
+/* How a round treats new files. A tryout sets these members; ordinary rounds use {0}. */
 struct attempt_policy {
-    /* The health before the change is given, so no control runs and no turn is needed. */
+    /* The caller gives the health before the change, so the attempt does not measure it, and
+     * asks the rollout for no turn. */
     bool knows_health;
     bool is_up, needs_instance;
 
-    bool waits_before_swap; /* for EVENT_SWAP */
-    bool leaves_failure;    /* files that fail their reload stay undecided, for the caller */
+    bool waits_before_swap; /* the attempt waits for EVENT_SWAP before it swaps */
+    bool leaves_failure;    /* after a failed reload or verify, the caller rolls back */
     bool is_single;         /* the cycle halts after this round */
     bool is_canary;         /* a single crash fails the change */
     bool is_live_only;
     bool trusts_live_keys; /* a failure of verify does not roll them back */
-    bool is_restart;       /* its reload is neither repeated nor ended */
+    bool is_restart;       /* the reload is a restart, which is neither repeated nor canceled */
 };
 
-/* The signs of the definition from which the present files come. */
+/* The health tests (signs) of the definition from which the installed files come. */
 struct sign_facts {
     bool has_verify, has_instance;
     uint64_t timeout_ms;
     uint64_t interval_ms; /* the longest time between two runs at rest; 0: there are none */
 };
 
-/* The world at the moment of an event. The machine keeps no copy. */
+/* What the cycle must know about the service and the host at the moment of an event. The cycle
+ * keeps no copy. */
 struct cycle_facts {
     uint64_t now_ms;
     const char *host, *service, *cohort;
 
-    /* The definition in use. */
+    /* These members describe the definition in use. */
     bool has_check, has_reload, has_verify, has_instance, has_live_keys;
     bool has_pages;    /* verify has URLs, which are compared with their answers before the swap */
-    bool drains;       /* it leaves its balancers before a reload */
-    bool hides_causes; /* they may quote the output of a command */
+    bool drains;       /* the host leaves its load balancers before a reload */
+    bool hides_causes; /* causes may quote a command's output, so other hosts must not see them */
     uint64_t verify_timeout_ms;
-    uint64_t settle_ms; /* for a host in its turn while other hosts wait; 0: as other hosts */
-    uint64_t second_verify_ms; /* for all other hosts; 0: no second verify */
-    /* The previous definition from the store, until the new verify has passed. */
+    /* The time before the second verify, for a host whose turn other hosts wait for. With 0,
+     * second_verify_ms applies. */
+    uint64_t settle_ms;
+    uint64_t second_verify_ms; /* the same time for all other hosts; 0: no second verify */
+    /* Whether the previous definition from the store is still known. It is kept until the new
+     * verify has passed. */
     bool has_former;
-    uint64_t former_verify_timeout_ms; /* 0: it has no verify */
-    bool is_retired;                   /* it only removes its files, whatever its reload says */
+    uint64_t former_verify_timeout_ms; /* 0 if that definition has no verify */
+    bool is_retired; /* the service only removes its files, even if its reload fails */
 
     struct attempt_policy policy;
     struct excuses excuses;
     struct sign_facts signs;
     bool is_paused; /* the host gets no values, and only verifies */
 
-    /* Of a service from the store. */
+    /* These members are set only for a service from the store. The proof is the record of tests
+     * of the current version. */
     const struct version_proof *proof; /* or NULL */
     int64_t defined_at;
-    /* The host lacks a tested version, which it takes as a whole. Until then only live keys reach
-     * the files, and a change shows this state. Or NULL. */
+    /* Not NULL if the host has missed a tested version, which it must take as a whole. Until
+     * then only live keys reach the files, and any other change reports this finding. */
     const struct finding *awaits_version;
 
-    /* The newest definition, which the next cycle takes. */
+    /* These members describe the newest definition, which the next round takes. */
     bool is_redefined; /* it differs from the definition in use */
     bool restarts;     /* its reload counts against systemd's start limit */
     uint64_t quiet_min_ms, quiet_max_ms;
 
     bool has_rollout;
-    bool is_awaited;                /* other hosts may wait for this host */
-    bool has_kept_templates;        /* the kept values can be rendered */
-    bool uses_lookups, reads_paths; /* the last render: such inputs change without news */
+    bool is_awaited;         /* other hosts may wait for this host */
+    bool has_kept_templates; /* the kept values can be rendered */
+    /* The last render looked up host names, or read local files. Such inputs change without an
+     * event, so the cycle polls. */
+    bool uses_lookups, reads_paths;
     bool is_once;
     /* The state of the service once it has taken the rendered files. Mostly SERVICE_OK, but single
      * files may have failed. */
@@ -78,14 +90,14 @@ struct cycle_facts {
 
 enum cycle_event_kind {
     EVENT_WAKE,      /* there are new values, or a new definition */
-    EVENT_RETRY,     /* the same, and an operator asks to try refused files again */
+    EVENT_RETRY,     /* like EVENT_WAKE, and an operator asks to try refused files again */
     EVENT_LOOK,      /* a periodic look at the files */
     EVENT_EDIT,      /* a file has changed on this host, perhaps by the agent */
     EVENT_DOUBT,     /* the announced check has failed */
     EVENT_TIMER,     /* cycle_deadline_ms has come */
     EVENT_DONE,      /* the work has ended */
-    EVENT_RESOLVED,  /* instead: the render had to wait for host names */
-    EVENT_RESTART,   /* instead: the render needs other keys or marks */
+    EVENT_RESOLVED,  /* replaces EVENT_DONE: the render had to wait for host names */
+    EVENT_RESTART,   /* replaces EVENT_DONE: the render needs other keys or secret marks */
     EVENT_OBSOLETE,  /* answers NOTICE_REVIEW: newer values give other files */
     EVENT_RECHECKED, /* answers NOTICE_RECHECK */
     EVENT_CLAIM,     /* this event and the next four are the answers of struct rollout_handler */
@@ -93,11 +105,11 @@ enum cycle_event_kind {
     EVENT_LOST,
     EVENT_PAST,
     EVENT_WAIT,
-    EVENT_SWAP,      /* for an attempt that waits before its swap */
+    EVENT_SWAP,      /* lets an attempt in ATTEMPT_READY swap its files */
     EVENT_HALT,      /* no round follows the present one, until cycle_resume */
-    EVENT_INTERRUPT, /* the same, and the present round leaves its files undecided */
-    EVENT_RELOAD,    /* right after cycle_resume: an attempt without files */
-    EVENT_CRASH,     /* of a unit of the service */
+    EVENT_INTERRUPT, /* like EVENT_HALT, but the round ends early, with its files undecided */
+    EVENT_RELOAD,    /* reloads without writing files; send it right after cycle_resume */
+    EVENT_CRASH,     /* a unit of the service has crashed */
     EVENT_STOP,
     EVENT_ABANDON, /* after EVENT_STOP: a running reload counts as done */
 };
@@ -106,11 +118,11 @@ enum staged_as {
     STAGED_SAME,     /* nothing to write */
     STAGED_NONE,     /* no files were compared, and only the reload is wanted */
     STAGED_LEFT,     /* the files stay as they are; the event has the reason */
-    STAGED_REFUSED,  /* likewise: the service has refused exactly these files before */
+    STAGED_REFUSED,  /* the files stay, since the service has refused exactly these new files */
     STAGED_COMPARED, /* the change needs a turn first */
     STAGED_READY,
     STAGED_SWAPPED,  /* no step precedes the swap, so the files are live already */
-    STAGED_ACCEPTED, /* no step follows it either */
+    STAGED_ACCEPTED, /* the files are live and accepted, since no step follows the swap */
 };
 
 /* The result of WORK_STAGE. */
@@ -118,25 +130,26 @@ struct staged {
     enum staged_as as;
     bool is_first;      /* the service lacks all its files */
     bool needs_reload;  /* its program has not loaded the present files */
-    bool was_taken;     /* it has taken files at some time */
-    bool is_refused;    /* it has refused these files */
-    bool has_refusal;   /* it has refused these or other files, and taken none since */
-    bool is_shrunk;     /* the event has the figures */
+    bool was_taken;     /* the service has taken files before */
+    bool is_refused;    /* the service has refused these files */
+    bool has_refusal;   /* the service has refused some files, and has taken none since */
+    bool is_shrunk;     /* a file would lose too many lines; the event's reason has the numbers */
     bool needs_repair;  /* a file is missing or edited, and is to be written again */
     bool has_units;     /* files of systemd change, so units may have to stop first */
-    bool has_new_check; /* a version brings it, so it runs even for STAGED_SAME */
+    bool has_new_check; /* a version changes the check, so it runs even for STAGED_SAME */
     bool lacks_stamp;   /* only the new files have a stamp */
     int64_t revision;   /* of the present files; 0: unknown */
 };
 
-/* Each member names the events that use it. All is borrowed. */
+/* An event for cycle_step. The comments name the events, or the works, for which each member is
+ * set. All pointers are borrowed. */
 struct cycle_event {
     enum cycle_event_kind kind;
-    /* DONE, RECHECKED: it has succeeded. READ: there are values. TIMER: no file that the templates
-     * read has changed. */
+    /* For EVENT_DONE and EVENT_RECHECKED: the work has succeeded. After WORK_READ: there are
+     * values. For EVENT_TIMER: no local file that the templates read has changed. */
     bool ok;
     enum service_state failure; /* RENDER and STAGE, if they fail or leave the files */
-    struct reason reason;       /* of any failure */
+    struct reason reason;       /* why the work has failed */
     bool is_live;               /* WAKE: only live keys have changed */
     bool has_live;              /* WAKE: some live keys have changed */
     bool abandons;              /* INTERRUPT: a running reload is left to itself */
@@ -148,21 +161,23 @@ struct cycle_event {
         uint64_t again_ms; /* without values: read again after this time; 0: wait for news */
     } read;
     struct {
-        const struct rollout_change *change; /* with action.wanted: from the kept values */
+        const struct rollout_change *change; /* how action.wanted differs from the kept values */
         struct inputs *next;                 /* the values to keep if the files stay */
         bool is_shown;                       /* a preview: nothing is written */
     } render;
     struct staged staged;
     struct {
-        bool has_late_checks; /* they have not seen the new files, and must follow the swap */
-        bool is_undecided;    /* such a check fails with the present files */
-        bool is_unwritten;    /* without a trial: the files for {{.src}} could not be written */
-        bool is_empty;        /* each changed file of a set is left out */
+        /* some checks have not seen the new files, and must run after the swap */
+        bool has_late_checks;
+        bool is_undecided; /* such a check fails with the present files */
+        /* no trial is possible, and the files for {{.src}} could not be written */
+        bool is_unwritten;
+        bool is_empty; /* each changed file of a set is left out */
     } check;
     struct {
         bool timed_out;
         bool has_no_result; /* systemd did not run it to its end */
-        bool found_stopped; /* ok, but only because it spares a stopped unit */
+        bool found_stopped; /* the command counts as ok only because its unit is stopped */
         bool has_run;       /* despite found_stopped, the reload may have reached a program */
         bool is_proven;     /* the program has loaded its files */
         bool has_bad_page;  /* a URL fails, even if the run as a whole is ok */
@@ -176,25 +191,26 @@ struct cycle_event {
 
 /* ---- out ---- */
 
-/* The shell heeds the notices, and then starts the work. Notices about the ended round come before
- * NOTICE_RELEASE and NOTICE_BEGIN. */
+/* The caller handles the notices, and then starts the work. It must handle the notices about the
+ * finished round before NOTICE_RELEASE and NOTICE_BEGIN. */
 enum cycle_notice {
     NOTICE_CANCEL = 1 << 0,    /* end the running command; EVENT_DONE follows */
     NOTICE_ABANDON = 1 << 1,   /* leave the running reload to itself; no event follows */
-    NOTICE_HEALTH = 1 << 2,    /* rollout_set_broken */
+    NOTICE_HEALTH = 1 << 2,    /* pass memory.is_broken to rollout_set_broken */
     NOTICE_NO_FORMER = 1 << 3, /* forget the previous definition */
-    NOTICE_SAVE = 1 << 4,      /* the kept values have changed */
+    NOTICE_SAVE = 1 << 4,      /* save the kept values, which have changed */
     NOTICE_KEEP = 1 << 5,      /* the templates in use are now those of the kept values */
     NOTICE_CURRENT = 1 << 6,   /* the files have all newest values */
-    NOTICE_VERDICT = 1 << 7,   /* rollout_tell */
-    NOTICE_REST = 1 << 8,      /* rollout_rest */
+    NOTICE_VERDICT = 1 << 7,   /* pass the verdict to rollout_tell */
+    NOTICE_REST = 1 << 8,      /* call rollout_rest: this host wants no turn now */
     NOTICE_RELEASE = 1 << 9,   /* free the rendered files, and end the drain */
     NOTICE_BEGIN = 1 << 10,    /* take the newest definition; rollout_begin */
-    NOTICE_ASK = 1 << 11,      /* rollout_ask */
-    NOTICE_NUDGE = 1 << 12,    /* rollout_wake */
+    NOTICE_ASK = 1 << 11,      /* call rollout_ask: this host wants a turn */
+    NOTICE_NUDGE = 1 << 12,    /* call rollout_wake, so that the rollout answers */
     NOTICE_STATUS = 1 << 13,   /* cycle_status has changed */
-    NOTICE_RECHECK = 1 << 14,  /* run the monitor's sign, beside any work */
-    NOTICE_REVIEW = 1 << 15,  /* would the newest values give other files than the checked files? */
+    NOTICE_RECHECK = 1 << 14,  /* run the monitor's health test, beside any work */
+    /* send EVENT_OBSOLETE if the newest values give other files than those being checked */
+    NOTICE_REVIEW = 1 << 15,
     NOTICE_EXCUSED = 1 << 16, /* report attempt.failure; the files stay */
 };
 
@@ -206,14 +222,15 @@ enum cycle_work {
     WORK_STAGE,
     WORK_CHECK,
     WORK_CHECK_LATE,
-    WORK_CONTROL, /* the failed check, with the present files */
+    WORK_CONTROL, /* runs the failed check again, with the previous files */
     WORK_CHECK_INSTANCE,
     WORK_VERIFY,
-    WORK_STOP_UNITS,  /* those that the next swap or rollback takes away; ok: there were some */
-    WORK_START_UNITS, /* as the present files want them, without any other reload */
+    /* stops the units that the next swap or rollback removes; `ok` if there were any */
+    WORK_STOP_UNITS,
+    WORK_START_UNITS, /* starts the units that the installed files want, without any other reload */
     WORK_SWAP,
-    WORK_DRAIN, /* it ends at once if the instance has been out for long enough */
-    WORK_YIELD, /* to other services that still write their files; the timer may end it too */
+    WORK_DRAIN, /* leaves the load balancers; ends at once if the host left long enough ago */
+    WORK_YIELD, /* waits for other services that still write files; the timer may end it too */
     WORK_RELOAD,
     WORK_ACCEPT, /* this work and the next four are the calls of change.h */
     WORK_KEEP,
@@ -229,12 +246,12 @@ struct cycle_action {
     enum cycle_work work;
 
     struct inputs *wanted; /* RENDER; NULL: the mirror as it is */
-    bool is_local;         /* RENDER: with the kept templates, and without a description */
+    bool is_local; /* RENDER: use the kept templates, and describe no change for the rollout */
 
     bool needs_turn, is_guarded, is_look, retries_refused; /* STAGE */
 
     uint64_t timeout_ms; /* VERIFY, CHECK_INSTANCE */
-    bool is_former;      /* VERIFY: of the previous definition */
+    bool is_former;      /* VERIFY: run the verify of the previous definition */
     bool is_back;        /* RELOAD, STOP_UNITS: for the previous files */
     bool is_live; /* RELOAD: the first try for live keys alone, which starts no stopped unit */
 

@@ -1,4 +1,5 @@
-/* The life of a cycle, the news that start no work, and the questions about it. */
+/* The functions of cycle.h that start no work: they create and free a cycle, record news, save
+ * and restore its state around a tryout, and answer questions. */
 #include "cycle.h"
 
 void cycle_init(struct cycle *c, uint64_t seed)
@@ -106,7 +107,8 @@ void cycle_put_aside(struct cycle *c)
     finding_set(&c->status.whole, SERVICE_WAITING, NULL);
 }
 
-/* With this revision, no rollout sends the host back to a put that came during the apply. */
+/* The kept values get the version's revision. Otherwise the rollout could send the host back to
+ * the values of a put that came during the apply. */
 void cycle_keep_values(struct cycle *c, int64_t revision)
 {
     struct cycle_values *own = &c->aside.values;
@@ -194,7 +196,8 @@ bool cycle_is_halted(const struct cycle *c)
 struct monitor_facts cycle_monitor_facts(const struct cycle *c, const struct cycle_facts *f)
 {
     const bool is_changing = c->state == CYCLE_ATTEMPTING || c->stop != STOP_NONE;
-    /* In other states, the cycle has a failure to show, and retries by itself. */
+    /* The monitor tests an idle service only if its state says that it works. In other states
+     * the cycle already shows a failure, and retries by itself. */
     const bool works = !c->aside.is_set && service_state_has(c->status.whole.state, TRAIT_WORKS);
 
     return (struct monitor_facts){.now_ms = f->now_ms,

@@ -3,7 +3,7 @@
  * present files. So live keys pass a hold, and a bad live key is not blamed on a shared key. */
 #include "cycle_values.h"
 
-/* Like a kind of keys: only the deletions of live keys. */
+/* A further bit for to_try and tried: a round that only deletes live keys. */
 enum { REMOVALS = INPUT_ALL + 1 };
 
 void cycle_values_deinit(struct cycle_values *v)
@@ -14,7 +14,8 @@ void cycle_values_deinit(struct cycle_values *v)
     *v = (struct cycle_values){0};
 }
 
-/* No cycle blends such values with the newest values, and the shrink guard counts live keys too. */
+/* Returns whether the kept values come from another store. Such values are never mixed with the
+ * newest values, and the shrink guard then judges changes of live keys too. */
 static bool is_of_other_store(const struct cycle_values *v)
 {
     return v->kept != NULL && v->kept->version.revision == 0;
@@ -62,7 +63,8 @@ bool cycle_values_choose(
 {
     static const unsigned order[] = {INPUT_SHARED, INPUT_LIVE, REMOVALS, INPUT_OWN};
 
-    /* A live key is no reason to try refused values again. */
+    /* Refused values are tried again if an operator asks, or if a shared or own key has changed.
+     * A change of live keys alone is not enough. */
     if (v->refused != NULL &&
         (retries_refused || (inputs_differ(v->refused, v->newest) | INPUT_LIVE) != INPUT_LIVE)) {
         inputs_replace(&v->refused, NULL);
@@ -134,7 +136,8 @@ bool cycle_values_are_proven(
     if (proof == NULL || is_of_other_store(v) || has_version_already(v, proof)) {
         return false;
     }
-    /* A put that the files have already was not tested together with the version either. */
+    /* The proof must cover every shared key, even a key that the files have already: its put may
+     * not have been tested together with the version. */
     for (struct input_pair p = {0}; inputs_next(v->kept, wanted, &p);) {
         if (input_of(&p)->kind == INPUT_SHARED &&
             !version_proof_covers(

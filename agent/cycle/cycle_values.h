@@ -1,5 +1,16 @@
-/* The values that a cycle takes, for a service with a rollout or with live keys. Pure, and a part
- * of the cycle (cycle.h). Begin with {0}. */
+/* Chooses the values with which the next round renders the files of a service. It serves
+ * services with a rollout or with live keys.
+ *
+ * Keys are of three kinds (enum input_kind). A change of a shared key needs a canary. Live keys,
+ * such as a list of backends, and the own keys of this host need none. Usually a round renders
+ * the newest values of all keys. If that change fails, or must wait, each kind gets a round of
+ * its own, in which the other kinds keep their installed values.
+ *
+ * Example: /lb/timeout is shared, and waits for its canary. Meanwhile a backend dies. The next
+ * round renders the old timeout with the new backends, so the proxy drops the dead backend at
+ * once.
+ *
+ * This file does no I/O. Initialize struct cycle_values with {0}. */
 #ifndef DECREE_AGENT_CYCLE_VALUES_H
 #define DECREE_AGENT_CYCLE_VALUES_H
 
@@ -7,11 +18,11 @@
 
 /* Owns all references. The sets of kinds are bits of enum input_kind. */
 struct cycle_values {
-    struct inputs *newest;  /* at the last read; NULL for other services */
-    struct inputs *kept;    /* of the files; NULL: unknown */
+    struct inputs *newest;  /* the values at the last read; NULL if the service keeps no values */
+    struct inputs *kept;    /* the values in the installed files; NULL if they are unknown */
     struct inputs *refused; /* `newest` at the last refusal after a swap, or NULL */
     struct rollout_wish wish;
-    /* Kinds that get a cycle of their own, since the whole change waits or has failed. */
+    /* The kinds that still need a round of their own, and the kinds that have had such a round. */
     unsigned to_try, tried;
 };
 
@@ -24,32 +35,37 @@ static inline bool omits_shared(unsigned omits)
 
 void cycle_values_deinit(struct cycle_values *v);
 
-/* Can a cycle take some kinds of keys, and keep the rest? */
+/* Returns whether a round can take new values for some kinds of keys, and keep the rest. */
 bool cycle_values_can_blend(const struct cycle_values *v, const struct cycle_facts *f);
-/* The kinds that differ from the files, and that a cycle could take alone. */
+/* Returns the kinds that differ from the installed files, and that a round could take alone. */
 unsigned cycle_values_apart(const struct cycle_values *v, const struct cycle_facts *f);
-/* Asks for a cycle for each of these kinds. Returns false if all have had their cycle. */
+/* Schedules a separate round for each of these kinds that has not had such a round yet. Returns
+ * whether any separate round is pending. */
 bool cycle_values_split(struct cycle_values *v, const struct cycle_facts *f, unsigned kinds);
-/* A cycle has failed. If live keys are to blame, their deletions get a cycle: a bad new backend
- * must not keep dead backends in the files. */
+/* Call this after a failed round. If live keys are to blame, it schedules a round for their
+ * deletions alone: a bad new backend must not keep dead backends in the files. */
 void cycle_values_split_removals(
     struct cycle_values *v, const struct cycle_facts *f, unsigned omits);
 
-/* After `newest` has changed. Sets *omits, unless it is set. Returns false if no cycle is needed.
- */
+/* Call this after v->newest has changed. If *omits is 0 and a separate round is pending, it sets
+ * *omits to the kinds that keep their installed values. Returns false if the newest values were
+ * refused before and no separate round is pending, so there is nothing to render. */
 bool cycle_values_choose(
     struct cycle_values *v, const struct cycle_facts *f, bool retries_refused, unsigned *omits);
-/* The inputs of a cycle, the caller's. past: earlier shared values, or NULL. */
+/* Returns the values to render: the installed values for the kinds in `omits`, and the newest
+ * values for the rest. If `past` is not NULL, it supplies the shared values in place of the
+ * newest. The caller must unref the result. */
 struct inputs *cycle_values_blend(
     const struct cycle_values *v, unsigned omits, const struct inputs *past);
-/* Whether `wanted` differs from the files in live keys at most. */
+/* Returns whether `wanted` differs from the installed values only in live keys, if at all. */
 bool cycle_values_are_live_only(const struct cycle_values *v, const struct cycle_facts *f,
     const struct inputs *wanted, const struct rollout_change *change);
-/* The files now have these values. Returns whether this is news for the disk. */
+/* Records that the installed files now have the values `next`, and takes a reference. Returns
+ * true if the caller must save them to disk. */
 bool cycle_values_keep(struct cycle_values *v, struct inputs *next);
 
-/* Whether the canaries of a version have seen each shared key as it is now.
- * The proof ends when the host has taken the version. proof may be NULL. */
+/* Returns whether the canaries of a version have tested each shared key as it is in `wanted`.
+ * Returns false if `proof` is NULL, or if the host has taken that version already. */
 bool cycle_values_are_proven(
     const struct cycle_values *v, const struct version_proof *proof, const struct inputs *wanted);
 

@@ -58,7 +58,8 @@ void round_start_attempt(struct round_step *s)
     struct attempt *a = &c->attempt;
     struct attempt_step step = attempt_step_of(s);
 
-    /* New templates may bring new paths to a service that runs. */
+    /* A service without any of its files has probably never run. The exception is a service with
+     * kept values and new templates, which may only have moved to new paths. */
     a->is_unstarted =
         a->staged.is_first && (c->values.kept == NULL || !c->round.change.has_new_templates);
     a->is_newcomer = a->staged.is_first || c->values.kept == NULL;
@@ -78,7 +79,8 @@ static void leave_files(struct round_step *s, enum service_state state)
             s->facts->service, s->c->revision);
     }
     s->action.notices |= round_conclude(s->c, s->facts, &outcome);
-    if (state == SERVICE_EDITED && s->c->round.omits == 0) { /* it has all but the edited files */
+    if (state == SERVICE_EDITED && s->c->round.omits == 0) {
+        /* The new definition is installed, except for the files that were edited by hand. */
         s->c->status.is_redefined = s->facts->is_redefined;
     }
     round_rest(s, &outcome);
@@ -111,7 +113,7 @@ static void after_stage(struct round_step *s)
         round_succeed(s);
     } else {
         if (as == STAGED_SAME && e->staged.needs_reload &&
-            c->failures == 0) { /* a later try says how it ends */
+            c->failures == 0) { /* Log this only at the first try; a retry logs its own outcome. */
             log_info("the service has not taken its files yet service=%s rev=%" PRId64,
                 s->facts->service, c->revision);
         }

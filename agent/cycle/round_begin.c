@@ -76,7 +76,8 @@ void round_begin(struct round_step *s)
     round_move(s, CYCLE_READING, WORK_READ);
 }
 
-/* Gives the rendered files up. The next round inherits the operator's request. */
+/* Drops the rendered files, and begins a new round. If an operator has asked to retry refused
+ * files, the new round does so. */
 void round_begin_again(struct round_step *s)
 {
     struct cycle *c = s->c;
@@ -95,9 +96,9 @@ void round_begin_again(struct round_step *s)
     }
 }
 
-/* Waits until changes have been quiet for quiet_min, or until quiet_max is over, and until a
- * restart may begin. An asking host spends this time beside its wait, so it follows an acceptance
- * at once. */
+/* Waits until no change has come for quiet_min, but at most for quiet_max, and until systemd's
+ * start limit allows a restart. In CYCLE_ASKING this time overlaps the wait for the turn, so the
+ * host can follow as soon as its canary accepts. */
 void round_wait_quiet(struct round_step *s)
 {
     struct cycle *c = s->c;
@@ -117,7 +118,9 @@ void round_wait_quiet(struct round_step *s)
         round_set_timer(s, ms);
     } else if (c->state == CYCLE_ASKING && c->status.awaits_version) {
         round_begin_again(s);
-    } else if (c->state == CYCLE_ASKING) { /* its wish gets an answer first, or it might get none */
+    } else if (c->state == CYCLE_ASKING) {
+        /* Let the rollout answer the pending request first. Otherwise a stream of changes could
+         * keep it from ever answering. */
         c->quiet_deadline_ms = 0;
         s->action.notices |= NOTICE_NUDGE;
     } else {

@@ -9,7 +9,7 @@ enum { LOOKUPS_MS = 30 * 1000 }; /* between two lookups of the host names in tem
 
 static const struct backoff retries = {1000, 5 * 60 * 1000};
 
-/* The time until the next round without news; 0: none. */
+/* Without news, a round follows only to retry a failure, or to poll host names and local files. */
 uint64_t round_again_ms(struct round_step *s)
 {
     struct cycle *c = s->c;
@@ -31,17 +31,19 @@ void round_idle(struct round_step *s)
         round_move(s, CYCLE_BACKOFF, WORK_NONE);
     }
     round_set_timer(s, round_again_ms(s));
-    s->action.notices |= s->c->status.whole.state != SERVICE_OK ? NOTICE_STATUS : 0; /* settled */
+    /* the status now shows the service as settled */
+    s->action.notices |= s->c->status.whole.state != SERVICE_OK ? NOTICE_STATUS : 0;
 }
 
-/* A round for some of the keys shows only its failure: the rest of the change still waits. */
+/* Puts the outcome into the status. A round for only some kinds of keys shows only a failure,
+ * since the rest of the change still waits after its success. */
 static void show_outcome(struct round_step *s, const struct finding *outcome)
 {
     struct cycle *c = s->c;
     unsigned omits = c->round.omits;
 
     if (omits == INPUT_ALL) {
-        return; /* the failure of the other live keys stands */
+        return; /* this round only deleted live keys; the earlier failure stays in the status */
     }
     if (omits_shared(omits) && outcome->state != SERVICE_OK) {
         finding_set(&c->status.local, outcome->state, &outcome->reason);

@@ -1,11 +1,15 @@
-/* The phases of a round. Each file calls only the files above it, and cycle_events.c calls them
- * all. Besides the action, the log is their only output. */
+/* Declares the functions that the files of a cycle (cycle.h) share. A round goes from the read
+ * of the values to an outcome, with one file for each phase. To avoid circular calls, each file
+ * calls only the files above it, and cycle_events.c calls them all.
+ *
+ * Example: round_after_read calls round_render, which asks for WORK_RENDER. The functions put
+ * their work and notices into s->action; their only other output is the log. */
 #ifndef DECREE_AGENT_ROUND_PHASES_H
 #define DECREE_AGENT_ROUND_PHASES_H
 
 #include "cycle.h"
 
-enum { ROUND_PATHS_MS = 2000 }; /* between two looks at the files that templates read */
+enum { ROUND_PATHS_MS = 2000 }; /* how often to poll the local files that templates read */
 
 struct round_step {
     struct cycle *c;
@@ -29,9 +33,12 @@ void round_wait_quiet(struct round_step *s);
 
 /* ---- round_end.c ---- */
 
+/* Returns the time until the next round if no event comes, or 0 for never. */
 uint64_t round_again_ms(struct round_step *s);
 void round_idle(struct round_step *s);
+/* Ends the round with an outcome that stays until something changes. */
 void round_rest(struct round_step *s, const struct finding *outcome);
+/* Ends the round with a failure, and schedules a retry. */
 void round_fail(struct round_step *s, const struct finding *outcome, const char *summary);
 void round_succeed(struct round_step *s);
 

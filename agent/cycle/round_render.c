@@ -14,7 +14,8 @@ void round_render(struct round_step *s)
     s->action.is_local = omits_shared(r->omits);
 }
 
-/* The next news wake the service. Its state stays. */
+/* Ends a round that has no values. The status stays as it is, and the next change wakes the
+ * cycle. */
 static void wait_for_values(struct round_step *s)
 {
     struct cycle *c = s->c;
@@ -25,7 +26,8 @@ static void wait_for_values(struct round_step *s)
     round_set_timer(s, s->event->read.again_ms);
 }
 
-/* The state of a paused service lets the rechecks run, also after a start of the agent. */
+/* Shows the beginning or the end of a pause. In SERVICE_PAUSED the monitor runs its health
+ * tests, even if the agent has started during the pause. */
 static void show_pause(struct round_step *s)
 {
     if (s->facts->is_paused == (s->c->status.whole.state == SERVICE_PAUSED)) {
@@ -45,7 +47,8 @@ void round_after_read(struct round_step *s)
     show_pause(s);
     c->lacks_values = !has_values;
     v->tried = c->news.is_dirty && has_values ? 0 : v->tried;
-    if (c->news.is_dirty) { /* only a guess; kept values know better */
+    if (c->news.is_dirty) {
+        /* This is a guess from the events. If the service keeps values, take_change corrects it. */
         c->round.is_live_only = !c->news.has_other;
     }
     c->news.is_dirty = false;
@@ -88,7 +91,9 @@ static void take_change(struct round_step *s)
     bool is_local = omits_shared(r->omits);
 
     c->revision = MAX(r->wanted->version.revision, INT64_C(1));
-    if (!s->event->ok) { /* any shared key may be to blame */
+    if (!s->event->ok) {
+        /* The render has failed, so it is unknown which keys it reads. Any shared key may be to
+         * blame. */
         r->change =
             (struct rollout_change){.version = r->wanted->version, .has_new_templates = true};
     } else if (is_local) {
@@ -104,7 +109,8 @@ static void take_change(struct round_step *s)
     r->is_guarded = r->is_guarded && !r->is_live_only;
 }
 
-/* A version may change only the values of this host. */
+/* Returns whether the changed files must wait. A change of shared keys or templates waits for
+ * the rollout. A late host waits for its missed version, even if only its own keys change. */
 static bool needs_turn(const struct round_step *s)
 {
     const struct cycle_round *r = &s->c->round;
@@ -124,7 +130,8 @@ void round_after_render(struct round_step *s)
     struct cycle_round *r = &c->round;
     const struct cycle_event *e = s->event;
 
-    /* The guard does not count live keys, and never judges values that the cohort has accepted. */
+    /* The shrink guard ignores lines lost through live keys, which it can tell only with kept
+     * values. It never judges earlier values that the cohort has accepted. */
     r->is_guarded = r->past == NULL && (!s->facts->has_live_keys || c->values.kept != NULL);
     if (r->wanted != NULL) {
         take_change(s);

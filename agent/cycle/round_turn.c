@@ -23,7 +23,8 @@ static void wait_for_news(struct round_step *s)
     }
 }
 
-/* The rollout hears of no values, so this host neither competes nor holds other hosts back. */
+/* Waits for a version that this host has missed; only live keys pass meanwhile. The host reports
+ * no values to the rollout, so it neither competes for a turn nor delays other hosts. */
 static void await_version(struct round_step *s)
 {
     struct cycle *c = s->c;
@@ -45,7 +46,8 @@ static void await_version(struct round_step *s)
     }
 }
 
-/* A restart of the agent may have brought other commands. */
+/* Returns whether the agent has just started with a saved refusal of other files. The restart
+ * may have brought other commands, so the change deserves a new try. */
 static bool has_outdated_refusal(const struct cycle *c)
 {
     const struct staged *staged = &c->attempt.staged;
@@ -66,7 +68,8 @@ static void ask(struct round_step *s)
     wish->is_shrunk = staged->is_shrunk;
     wish->is_proven = cycle_values_are_proven(&c->values, s->facts->proof, c->round.wanted);
     wish->is_tested_version = s->facts->proof != NULL;
-    /* No canary has seen the groups of a newcomer, but without files it has nothing to lose. */
+    /* If this host is a newcomer, no canary has tested its combination of groups. It still
+     * trusts the proof if it has no files yet, since it has nothing to lose. */
     wish->is_proven = wish->is_proven && (wish->is_first || !s->facts->proof->is_newcomer);
     wish->is_revert = wish->is_proven && s->facts->proof->is_revert;
     wish->defined_at = s->facts->defined_at;
@@ -94,12 +97,13 @@ void round_after_comparison(struct round_step *s)
 
 void round_stage_in_turn(struct round_step *s)
 {
-    s->c->round.is_guarded = false; /* the rules have heard of it */
+    s->c->round.is_guarded = false; /* the rollout has already considered wish.is_shrunk */
     round_stage(s, false);
 }
 
-/* Without verify, only a reload of the present files shows that the service is still down. After a
- * crash in its turn, a canary needs this reload too: its service runs untested files. */
+/* Returns whether the pending reload of the installed files must run before the change. Without
+ * verify, only that reload shows whether the service is still down. With verify, a canary needs
+ * it after a crash in its turn, since its service runs untested files. */
 static bool must_reload_present_files(const struct round_step *s)
 {
     const enum rollout_role role = s->facts->has_verify ? ROLE_CANARY : ROLE_UNJUDGED;
@@ -144,7 +148,8 @@ void round_on_past(struct round_step *s)
     round_render(s);
 }
 
-/* After a restart, the record of the rollout tells a host of its own refusal. */
+/* After a restart of the agent, only the rollout's record knows that this host has refused the
+ * change. Shows that refusal, and returns whether the text describes a refusal. */
 static bool show_own_refusal(struct round_step *s, const char *refusal)
 {
     _cleanup_arena_ struct arena memory = {0};
@@ -159,7 +164,8 @@ static bool show_own_refusal(struct round_step *s, const char *refusal)
     return service_state_has(state, TRAIT_REFUSAL);
 }
 
-/* The failure of a new host stays in its status, since it has no working files meanwhile. */
+/* Returns whether the status shows a refusal in place of the wait. A new host keeps its failure
+ * in the status while it is queued, since it has no working files. */
 static bool shows_refusal(struct round_step *s, const struct rollout_wait *wait)
 {
     if (wait->own_refusal != NULL && show_own_refusal(s, wait->own_refusal)) {
@@ -198,7 +204,9 @@ static void show_wait(struct round_step *s, const struct rollout_wait *wait)
     }
 }
 
-/* Live keys pass any wait, and own keys pass a long wait. So do repairs of the present files. */
+/* While shared keys wait for their turn, live keys get a round of their own at once. Own keys
+ * and repairs of the installed files get such a round when the wait is long enough to be
+ * reported. */
 void round_on_wait(struct round_step *s)
 {
     struct cycle *c = s->c;

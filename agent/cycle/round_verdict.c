@@ -33,14 +33,16 @@ static bool has_tested_host(const struct cycle *c, enum service_state state)
 {
     const struct attempt *a = &c->attempt;
 
-    /* Without its control, a failed check says nothing about the host. */
+    /* A failed check says something about the host only if it was repeated with the previous
+     * files, which happens only in the host's turn. */
     if (a->check.has_failed) {
         return a->turn == TURN_GIVEN;
     }
     if (a->files != FILES_PRESENT) {
         return true;
     }
-    /* A host with all its files counts as healthy, until the next control. */
+    /* A successful round that wrote nothing still counts as a sign of health if it reloaded, or
+     * if it covered all keys. */
     return state == SERVICE_OK && (a->staged.needs_reload || c->round.omits == 0);
 }
 
@@ -110,7 +112,8 @@ static struct rollout_verdict verdict_of(
     return v;
 }
 
-/* A repeated check harms nobody, but a repeated reload does. */
+/* Returns whether to remember the refused values, so that they are not tried again. A failed
+ * check is not remembered: repeating a check is harmless, but repeating a reload is not. */
 static bool must_remember_refusal(const struct cycle *c, enum service_state state, unsigned kinds)
 {
     if (!is_refusal(state) || state == SERVICE_CHECK_FAILED) {
@@ -122,7 +125,8 @@ static bool must_remember_refusal(const struct cycle *c, enum service_state stat
     return c->values.to_try == 0 || c->round.omits != 0;
 }
 
-/* The round has failed. Returns whether the shared keys are tried alone next. */
+/* After a failed round, schedules a separate round for each kind of changed keys, to find the
+ * kind at fault. Returns whether the shared keys are tried alone next. */
 static bool split(struct cycle *c, const struct cycle_facts *f, enum service_state state)
 {
     struct cycle_values *v = &c->values;
@@ -130,7 +134,8 @@ static bool split(struct cycle *c, const struct cycle_facts *f, enum service_sta
     bool is_hopeless = c->attempt.stays_down || is_fault_of_host(state);
 
     if (c->round.omits == 0 && __builtin_popcount(kinds) > 1) {
-        /* A shrunk change is judged again after the live keys. */
+        /* If the host is at fault, or the shrink guard has stopped the change, only the live
+         * keys get a round. The whole change is judged again afterwards. */
         (void)cycle_values_split(
             v, f, is_hopeless || state == SERVICE_SHRUNK ? kinds & INPUT_LIVE : kinds);
     }
