@@ -4,7 +4,9 @@
  * and be sure that this host touches no file. The lease of the answer tells the command of a lost
  * host, and its renewal tells the host of a lost store.
  *
- * The end of the plan says nothing yet. Only the proof tells whether the version is written. */
+ * The end of the plan says nothing yet. Only the proof tells whether the version is written.
+ *
+ * The proof is the record of tests that the command writes together with the version. */
 #include "call_link.h"
 
 #include <inttypes.h>
@@ -17,7 +19,9 @@
 enum {
     TICK_MS = 100,
     RETRY_MS = 1000,
-    SITE_MS = 200, /* after a write the agent reads its site anyway, and finds the proof there */
+    /* How long to wait after the end of the plan before asking for the proof. After a write, the
+     * agent usually finds the proof in its site first. */
+    SITE_MS = 200,
 };
 
 static void on_timer(uv_timer_t *timer);
@@ -92,7 +96,8 @@ static void on_proofs(void *data, const struct v3_reply *reply)
     set_fate(l, l->written_revision != 0 ? FATE_WRITTEN : FATE_ABANDONED);
 }
 
-/* Not the whole site: on a slow link, its bundles may take longer than the lease. */
+/* Reads only the proofs of the host's groups. On a slow link, reading the whole site could take
+ * longer than the lease lasts. */
 static void read_proofs(struct call_link *l)
 {
     const struct host_site *site = site_of(l);
@@ -164,7 +169,7 @@ static void on_answered(struct call_link *l, const struct v3_reply *reply)
 {
     l->has_failed = reply->outcome != V3_OK;
     if (l->has_failed) {
-        return; /* the timer repeats it, until the lease is over */
+        return; /* the timer sends the answer again */
     }
     if (!l->has_newer_answer) {
         free(TAKE_PTR(l->answer));
@@ -189,7 +194,7 @@ static void on_renewed(void *data, const struct v3_reply *reply)
         return;
     }
     l->lease->renewed_ms = clock_boot_ms();
-    plan_watch_take(l->watch, NULL); /* the watch may be stuck */
+    plan_watch_take(l->watch, NULL); /* read the plan's keys too, in case the watch is stuck */
 }
 
 static void beat(struct call_link *l, uint64_t now_ms)

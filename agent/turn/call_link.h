@@ -1,5 +1,10 @@
-/* A host's dealings with the store during an apply: its call, its claim, its answers, and the fate
- * of the version (plan_keys.h). */
+/* During an apply, the command and a host talk only through keys of the store (plan_keys.h). The
+ * link is the host's end: it claims the call, sends the answers, renews their lease, and finds
+ * out whether the version was written.
+ *
+ * Example: the command calls this host as a canary. The link claims the call, enters
+ * LINK_CLAIMED and calls on_news. If the command then dies, its plan expires, and `fate` becomes
+ * FATE_ABANDONED. */
 #ifndef DECREE_AGENT_CALL_LINK_H
 #define DECREE_AGENT_CALL_LINK_H
 
@@ -17,28 +22,29 @@ enum link_state {
 };
 
 struct call_link {
-    /* Given. */
+    /* The caller sets these members before call_link_init. */
     const struct service_set *set;
     const struct reporter *reporter;
     struct plan_watch *watch;
     struct answer_lease *lease;
-    void (*on_news)(struct call_link *l); /* a found member has changed */
+    void (*on_news)(struct call_link *l); /* called when state, call or fate may have changed */
 
-    /* Found. */
+    /* The link sets these members, and the caller reads them. */
     enum link_state state;
-    struct host_call call; /* from LINK_CLAIMED on, as are the next three */
+    struct host_call call; /* this member and the next three are valid from LINK_CLAIMED on */
     int64_t plan_lease;
     enum apply_fate fate;
-    int64_t written_revision; /* of FATE_WRITTEN */
+    int64_t written_revision; /* the revision of the version, if fate is FATE_WRITTEN */
 
     /* Private. */
     struct arena memory;
-    int64_t done_lease, done_turn; /* of the last call that this process has followed */
-    bool has_failed;               /* the last request */
+    /* identify the last claimed call, so that it is not claimed twice */
+    int64_t done_lease, done_turn;
+    bool has_failed; /* the last request to the store has failed */
     bool is_stopped;
     int64_t guard_revision;
     uint64_t closed_ms;      /* when the plan was seen to be gone; 0: it is open */
-    uint64_t last_answer_ms; /* until then LINK_ENDING tries to send it */
+    uint64_t last_answer_ms; /* the deadline for sending the last answer in LINK_ENDING */
     char *answer;            /* owned; still to be sent */
     bool has_newer_answer;
     struct answer_sender sender;
@@ -46,15 +52,15 @@ struct call_link {
     uv_timer_t timer;
 };
 
-/* After the given members. */
+/* Call this after setting the caller's members. */
 void call_link_init(struct call_link *l);
-/* The watch, or the agent's site, may have news. */
+/* Call this when the plan's keys or the agent's site may have changed. */
 void call_link_see(struct call_link *l);
-/* Fills in plan and turn. A later answer replaces it. */
+/* Sends an answer, after filling in its plan and turn. A later answer replaces an unsent answer. */
 void call_link_answer(struct call_link *l, struct call_answer answer);
-/* The host is free again. The link becomes idle when its last answer is sent. */
+/* Ends the turn. The link becomes idle when its last answer is sent. */
 void call_link_end(struct call_link *l);
-/* It claims no further call, and waits only a moment for its last answer. */
+/* After this the link claims no further call, and tries only briefly to send its last answer. */
 void call_link_stop(struct call_link *l);
 /* The loop must run before call_link_deinit. */
 void call_link_close(struct call_link *l);

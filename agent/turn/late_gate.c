@@ -1,8 +1,10 @@
-/* A service awaits a version if the proof vouches for it, its files are older, and the host has had
- * an earlier version in this group. So a new host waits for nobody. A service whose files do not
- * change passes by itself, since its kept values get the new revision.
+/* A service waits for a version if the version's record of tests (its proof) covers the service,
+ * its files are older, and the host has had an earlier version in this group. So a new host
+ * never waits. A service whose files do not change passes by itself, since its kept values get
+ * the new revision.
  *
- * A host passed over by max_failures is late, and has failed already. */
+ * A host that the apply has skipped under max_failures is late too, and counts as having failed
+ * the version. */
 #include "late_gate.h"
 
 #define KEEPS_FILES                                                                                \
@@ -28,7 +30,8 @@ static void describe_other_failure(struct late_gate *g)
     }
 }
 
-/* Each version gets a new try. */
+/* When a new version is written, forgets the failure of the previous version. The new version
+ * counts as failed only if its proof lists this host as failed. */
 static void see_version(struct late_gate *g)
 {
     const struct host_site *site = site_of(g);
@@ -75,7 +78,9 @@ void late_gate_fail(
     r->failed_revision = revision;
     if (is_shown || e == NULL) {
         finding_setf(&r->failure, state, &why->reason, "%s; " KEEPS_FILES, why->reason.cause);
-    } else { /* another service shows it, and has no mask for this output */
+    } else {
+        /* The failed service does not wait at the gate, so other services show this failure.
+         * They cannot mask its output, so the text leaves any output out. */
         finding_setf(&r->failure, state, NULL, "the unchanged service %s: %s; " KEEPS_FILES,
             service, e->feed->s->reports_output ? "it fails" : why->reason.cause);
     }
@@ -113,7 +118,7 @@ unsigned late_gate_corrections(const struct late_gate *g, const struct service_e
 
 /* ---- the gate ---- */
 
-/* The revision of the missed, tested version for this service; or 0. */
+/* Returns the revision of the tested version that this service has missed, or 0. */
 static int64_t missed_revision(const struct late_gate *g, const struct service *s)
 {
     const struct host_site *base = &g->record.base;
@@ -123,7 +128,9 @@ static int64_t missed_revision(const struct late_gate *g, const struct service *
     if (p == NULL) {
         return 0;
     }
-    if (site_follower_is_unread(g->set->runners.feeds->site)) { /* proofs are not saved */
+    if (site_follower_is_unread(g->set->runners.feeds->site)) {
+        /* The agent has not read the site since its start, and the saved site has no proofs. So
+         * the saved record decides. */
         return g->is_saved ? g->record.revision : 0;
     }
     if (!texts_have(p->failed, host) &&
@@ -133,7 +140,8 @@ static int64_t missed_revision(const struct late_gate *g, const struct service *
     return version_proof_vouches(p, s->name, host) ? p->revision : 0;
 }
 
-/* Files from another store have the revision 0, and the proof says nothing about their change. */
+/* Returns whether the installed files are older than this revision. Files from another store
+ * (revision 0) do not count, since the proof says nothing about a change from them. */
 static bool has_older_files(const struct service_entry *e, int64_t revision)
 {
     const struct inputs *kept = cycle_own_values(runner_cycle(e->runner))->kept;
@@ -141,8 +149,9 @@ static bool has_older_files(const struct service_entry *e, int64_t revision)
     return kept == NULL || (kept->version.revision != 0 && kept->version.revision < revision);
 }
 
-/* A removed service must not meet the values of the version without it, unless the host has left
- * its group. */
+/* Returns whether the service must wait for the missed version. A removed service waits too, so
+ * that it is not rendered with the values of a version that lacks it. It does not wait if the
+ * host has left its group. */
 static bool lacks_version(const struct late_gate *g, const struct service_entry *e)
 {
     const int64_t revision = missed_revision(g, e->feed->s);
@@ -268,7 +277,8 @@ static bool has_files(const struct late_gate *g, const struct service *s)
     return service_is_tested_in_applies(s) && record.revision != 0;
 }
 
-/* With the previous templates, live keys flow also after a restart. */
+/* After a restart, gives the runners their definitions from before the missed version. They need
+ * these templates to follow live keys while they wait. */
 static void offer_previous(const struct late_gate *g)
 {
     _cleanup_(services_config_deinit) struct services_config c = {0};

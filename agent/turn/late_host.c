@@ -1,8 +1,9 @@
-/* The store may have an untested or refused put by now. So the
- * turn takes the version's values, and the rules for puts bring the rest afterwards.
+/* Since the apply, the store may have got a put that is untested or refused. So the turn
+ * installs the values of the version itself, and ordinary rollouts bring later puts afterwards.
  *
- * A service unable to judge the version is waived: it takes its files by the rules for puts,
- * which know how to wait for a program that is down. The turn is repeated without it. */
+ * A service that cannot judge the version, for example because it is down, is waived: it takes
+ * its files as it would take a put, which copes with a program that is down. The turn is then
+ * repeated without it. */
 #include "late_host.h"
 
 #include "crash_watch.h"
@@ -45,13 +46,14 @@ static bool has_current_values(struct late_host *l)
     return true;
 }
 
-/* The caller's. */
+/* Returns the newest values of the service. The caller must unref them. */
 static struct inputs *newest_values(const struct service_entry *e)
 {
     return service_inputs(e->feed->s, e->feed->feeds->mirror, feed_revision(e->feed));
 }
 
-/* The caller's; NULL if they must be read first. */
+/* Returns the values to install with the version, or NULL if they must be read from the store
+ * first. The caller must unref them. */
 static struct inputs *version_values(const struct late_host *l, const struct service_entry *e)
 {
     _cleanup_inputs_ struct inputs *newest = newest_values(e), *written = NULL;
@@ -129,7 +131,8 @@ static bool has_failed(struct late_host *l)
     return finding_is_set(&r->failure);
 }
 
-/* The files are not compared yet, so each command of the service counts. */
+/* Returns the pace at which late hosts may change this service. It is not yet known which files
+ * change, so the pace assumes that every command of the service runs. */
 static struct amount pace_of(const struct service_entry *e)
 {
     const struct change any = {.s = e->feed->s};
@@ -143,7 +146,8 @@ static struct amount pace_of(const struct service_entry *e)
     return reloads_pace(any.s, restarts);
 }
 
-/* The version that a rollback leaves may have brought the order that its undoing needs too. */
+/* Returns the host's `order` label, from the installed definition if that has any. A version may
+ * have introduced an order that its rollback needs too. */
 static const char *order_of(const struct service_entry *e)
 {
     const struct service *current = runner_installed(e->runner);
@@ -215,7 +219,8 @@ void late_host_begin(struct late_host *l, struct tryouts *tryouts)
                 .values = values,
                 .paths = e->set->paths,
                 .rollback = rollback_kind_of(l->call.is_revert, l->call.is_forced),
-                /* Nobody waits for a late host, but a forced rollback makes all hosts late. */
+                /* A late host usually runs setups, since nobody waits for it. A forced rollback
+                 * skips them: it makes all hosts late, and is urgent. */
                 .leaves_setups = l->call.is_revert && l->call.is_forced});
     }
     add_removed_services(l, tryouts);

@@ -1,5 +1,5 @@
-/* On disk: a line of JSON, and then the base as host_site.c writes it. Without this file, a host
- * that has saved a version takes it by the rules for puts. */
+/* The file has a line of JSON, and then the base site as host_site.c encodes it. If the file is
+ * lost, a restarted agent takes the missed version service by service, as it would take puts. */
 #include "late_record.h"
 
 #include "log.h"

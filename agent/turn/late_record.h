@@ -1,5 +1,8 @@
-/* A late host's knowledge of the missed version. STATEDIR/late keeps it for the next agent until
- * the host has caught up. Begin with {0}. */
+/* A late host must remember across restarts which site it had, and whether it has failed the
+ * missed version. STATEDIR/late keeps this record until the host has caught up.
+ *
+ * Example: a late host fails the version, and its agent restarts. The record keeps the agent
+ * from trying the same version again. Initialize the struct with {0}. */
 #ifndef DECREE_AGENT_LATE_RECORD_H
 #define DECREE_AGENT_LATE_RECORD_H
 
@@ -8,18 +11,19 @@
 #include "state_dir.h"
 
 struct late_record {
-    struct host_site base;   /* the last site that the host has had as a whole */
-    int64_t revision;        /* of the version to which the next members belong */
-    struct finding failure;  /* not set unless the host has failed it */
-    char *service;           /* owned; that has failed. "" or NULL: the host */
-    int64_t failed_revision; /* of the store at that time */
+    struct host_site base; /* the last site that the host has had as a whole */
+    int64_t revision;      /* the revision of the missed version, which the next members describe */
+    struct finding failure;  /* not set unless the host has failed that version */
+    char *service;           /* owned; the failed service, or "" or NULL for the whole host */
+    int64_t failed_revision; /* the store's revision at the time of the failure */
 };
 
 void late_record_encode(const struct late_record *r, struct strbuf *out);
 /* Returns false for corrupt bytes, and leaves *ret empty. */
 bool late_record_decode(struct bytes saved, struct late_record *ret);
+/* Returns false if the file is missing or corrupt. It removes a corrupt file. */
 bool late_record_load(const struct state_dir *dir, struct late_record *ret);
-/* A failure is only logged. NULL removes the file. */
+/* Saves the record, or removes the file if `r` is NULL. A failure is only logged. */
 void late_record_save(const struct state_dir *dir, const struct late_record *r);
 void late_record_deinit(struct late_record *r);
 

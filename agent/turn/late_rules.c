@@ -16,7 +16,8 @@ struct host_call late_call(const struct version_proof *proof, const char *host)
         .repairs = proof->repairs,
         .role = CALL_FOLLOWER,
         .insists = true,
-        /* A forced version has no pace. */
+        /* A forced version reaches all hosts at once, so they must not drain; nor may a single
+         * host. */
         .drain = proof->is_forced || proof->n_hosts <= 1 ? DRAIN_STAYS : DRAIN_LEAVES};
 }
 
@@ -33,8 +34,10 @@ size_t late_width(struct amount pace, size_t n_hosts, bool has_one_passed)
     return pace.n == 0 ? SIZE_MAX : MAX(amount_of(pace, n_hosts), (size_t)1);
 }
 
-/* A put since the plan was not tested with the version, so the files keep their value for now. Only
- * the history tells the deletions of earlier versions from later deletions. */
+/* Returns the value of a key that the version was tested with, or NULL if the key is absent. A
+ * put since the plan was not tested, so the files keep their value for now. A deletion that the
+ * proof does not cover is taken only if the values at the version's revision are known, since it
+ * may be newer. */
 static const struct input *tested_input(const struct version_proof *proof,
     const struct input_pair *p, bool has_history, bool is_doubted)
 {
@@ -50,8 +53,9 @@ static const struct input *tested_input(const struct version_proof *proof,
     return p->before;
 }
 
-/* Nothing tests a forced version, so it must not bring a new key, or a deletion, that a canary has
- * refused. A key that the current definition could not see is needed. */
+/* Returns whether a canary may have refused the creation or deletion of this key. Nothing tests
+ * a forced version, so it must not bring such a change. Keys that the current definition cannot
+ * see are exempt, since the version needs them. */
 static bool may_be_refused(
     const struct version_proof *proof, const struct service *current, struct bytes key)
 {

@@ -1,4 +1,8 @@
-/* The rules for a host that takes a tested version after its write. Pure. */
+/* A late host takes a version after the apply has ended, so no coordinator decides for it. These
+ * rules decide instead. They do no I/O, so the simulator runs them too.
+ *
+ * Example: with a pace of 25% and 20 hosts, late_width returns 1 until a late host has passed,
+ * and 5 afterwards. */
 #ifndef DECREE_AGENT_LATE_RULES_H
 #define DECREE_AGENT_LATE_RULES_H
 
@@ -7,18 +11,20 @@
 #include "participant.h"
 #include "version_proof.h"
 
-/* The host's call to itself, without its services. */
+/* Returns the call that the host gives itself. Its list of services is empty. */
 struct host_call late_call(const struct version_proof *proof, const char *host);
-/* The version counts as written when the host has passed all tests. */
+/* Returns FATE_WRITTEN once the host has passed all tests, so that it commits; else FATE_OPEN. */
 enum apply_fate late_fate(const struct participant *p);
 
-/* So many late hosts of a group take the version at a time; SIZE_MAX: all. */
+/* Returns how many late hosts of a group may take the version at a time; SIZE_MAX means all. */
 size_t late_width(struct amount pace, size_t n_hosts, bool has_one_passed);
 
 struct service;
 
-/* The version's values, the caller's. written: the values at its revision. It is NULL if the store
- * has compacted them. current and kept describe the files, and may be NULL too. */
+/* Returns the values to install with the version: the tested values of shared keys, and the
+ * newest values of the rest. The caller must unref them. `written` has the values at the
+ * version's revision, or is NULL if the store has compacted them. `current` and `kept` describe
+ * the installed files, and may be NULL too. */
 struct inputs *late_values(const struct version_proof *proof, const struct service *current,
     const struct inputs *kept, const struct inputs *written, const struct inputs *newest);
 

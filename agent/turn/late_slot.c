@@ -44,7 +44,8 @@ static void post(struct late_slot *s, json_t *operations, v3_reply_cb on_reply)
         json_pack("{s:O}", "success", operations), on_reply, s);
 }
 
-/* The lease may be gone, so a second try only deletes. */
+/* Removes the puts from the transaction before a retry. Their lease may have expired, which
+ * would fail the deletions too. */
 static void drop_puts(json_t *operations)
 {
     for (size_t i = json_array_size(operations); i-- > 0;) {
@@ -107,7 +108,8 @@ struct line {
     int64_t own_revision;
     size_t n_before;
     bool has_own;
-    const struct mirror_entry *released; /* FLEET_LATE_ORDER; or NULL */
+    /* The key FLEET_LATE_ORDER, with the highest `order` label that may go now; or NULL. */
+    const struct mirror_entry *released;
 };
 
 static bool is_released(const struct line *line, struct bytes order)
@@ -145,7 +147,8 @@ static size_t width_of(const struct late_slot *s, const struct late_group *g)
     return late_width(g->pace, g->n_hosts, has_one_passed || g->is_forced);
 }
 
-/* While a command keeps the order, it must see each host in the line. */
+/* Returns whether the host may go in this group. Without a limit it need not queue, unless a
+ * command releases the hosts by their order: that command must see each host in the queue. */
 static bool has_turn(const struct late_slot *s, const struct line *line, size_t width)
 {
     if (width == SIZE_MAX && line->released == NULL) {

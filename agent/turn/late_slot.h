@@ -1,4 +1,9 @@
-/* The place of a late host among the late hosts of its groups (FLEET_LATE in fleet_keys.h). */
+/* Late hosts that return together must not all reload at once. So they queue in the store, with
+ * one queue for each group (FLEET_LATE in fleet_keys.h). A slot is this host's place in these
+ * queues.
+ *
+ * Example: three hosts of the group web return. Each puts a key. For the host with the oldest
+ * key late_slot_step returns true, and the others wait until it leaves. */
 #ifndef DECREE_AGENT_LATE_SLOT_H
 #define DECREE_AGENT_LATE_SLOT_H
 
@@ -10,7 +15,7 @@ struct late_group {
     char *prefix; /* owned */
     int64_t revision;
     size_t n_hosts;
-    struct amount pace; /* of its slowest service */
+    struct amount pace; /* the pace of the group's slowest service */
     bool is_forced;     /* no host needs to pass first */
 };
 
@@ -18,26 +23,28 @@ struct late_slot {
     struct key_view view;
     struct late_group groups[SITE_HOST_GROUPS_MAX];
     size_t n_groups;
-    char *order;          /* owned; the first label of its services, or NULL */
-    char *host;           /* owned; NULL until it asks for a place */
-    int64_t put_revision; /* of its keys; 0: it has none yet */
-    json_t *leave;        /* the pending transaction; or NULL */
+    char *order;          /* owned; the lowest `order` label of the host's services, or NULL */
+    char *host;           /* owned; NULL until the host asks for a place */
+    int64_t put_revision; /* the revision of this host's keys in the queues; 0: it has none yet */
+    json_t *leave;        /* the pending transaction that removes these keys; or NULL */
     struct v3_request *request;
     uv_timer_t timer;
 };
 
 void late_slot_init(
     struct late_slot *s, const struct source *source, void (*on_news)(void *data), void *data);
-/* Before the first step: a service of this group needs a place, at this pace. */
+/* Notes that a service of this group needs a place, at this pace. Call this before the first
+ * step. */
 void late_slot_want(
     struct late_slot *s, const char *group, const struct version_proof *proof, struct amount pace);
-/* Likewise. order may be NULL. */
+/* Notes the `order` label of a service, which may be NULL. Call this before the first step. */
 void late_slot_heed_order(struct late_slot *s, const char *order);
 /* Returns whether the host may take the version now. Call it after all news. */
 bool late_slot_step(struct late_slot *s, struct standing standing);
-/* Gives any place up. lease: of a host that has passed; else 0. */
+/* Leaves all queues. A host that has passed gives its lease, to tell the other late hosts so.
+ * Any other host gives 0. */
 void late_slot_leave(struct late_slot *s, int64_t lease);
-/* The loop must run once more. */
+/* The loop must run once more before the struct is freed. */
 void late_slot_close(struct late_slot *s);
 
 #endif

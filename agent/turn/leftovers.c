@@ -77,7 +77,7 @@ void leftovers_note_end(
     }
 }
 
-/* A stop may have left a change undecided. */
+/* A stopping agent keeps the saved site, since the next agent process may need it to roll back. */
 void leftovers_note_finish(const struct tryouts *h)
 {
     if (h->set->stop == STOP_NONE && !list_empty(&h->all)) {

@@ -1,21 +1,24 @@
-/* A turn leaves these files in the state directory for the next agent:
+/* An agent may stop in the middle of an apply, for example during an upgrade. So that the next
+ * agent process can continue or undo the turn, the turn leaves these files in the state
+ * directory:
  *
  *     canary   the proposed site, while a service has files that the saved site lacks
  *     held     the call and the values, if a stopping agent has left the version's files in place
  *
- * Without `held`, the next agent rolls all back at its start. With it, the agent holds the services
- * of that call until it knows what has become of the apply. */
+ * Without `held`, the next agent rolls everything back at its start. With it, the agent keeps the
+ * files of that call until it knows what has become of the apply. For example, it commits them if
+ * the version was written while the agent was down. */
 #ifndef DECREE_AGENT_LEFTOVERS_H
 #define DECREE_AGENT_LEFTOVERS_H
 
 #include "tryouts.h"
 
-/* Begin with {0}. */
+/* Initialize with {0}. */
 struct leftovers {
     struct host_call call; /* its plan is 0 if no files are left */
-    json_t *values;        /* {SERVICE: its encoded inputs}, for each held service; owned */
+    json_t *values;        /* owned; maps each service of the turn to its encoded values */
     struct arena memory;
-    uint64_t given_up_ms; /* from then on, the host expects no call any more */
+    uint64_t given_up_ms; /* the time after which the host no longer expects a call */
 };
 
 struct leftover_facts {
@@ -24,20 +27,26 @@ struct leftover_facts {
     bool knows_calls; /* the agent would claim a call now */
 };
 
-/* Before the first file of a guest is written. */
+/* Saves the proposed site if the turn has a service that the stored site lacks. Call this before
+ * the first file is written. */
 void leftovers_save_site(const struct tryouts *h, const struct host_site *proposed);
-/* Before tryouts_end. */
+/* Saves the call for GOAL_LEAVE, or removes the saved site for GOAL_COMMIT. Call this before
+ * tryouts_end. */
 void leftovers_note_end(
     const struct tryouts *h, enum tryout_goal goal, const struct host_call *call);
-/* Before tryouts_finish. */
+/* Removes the saved site, unless the agent is stopping. Call this before tryouts_finish. */
 void leftovers_note_finish(const struct tryouts *h);
 
-/* At the start. Removes the file, so that a crash leads to a rollback. */
+/* Loads the file `held` when the agent starts. It removes the file, so that a later crash leads
+ * to a rollback. */
 void leftovers_load(struct leftovers *l, const struct state_dir *dir);
-/* After the first configuration: holds the services of the call, and takes other guests back. */
+/* Adds a tryout for each service of the saved call, and rolls back other services that only the
+ * proposed site has. Call this after the services are first configured. */
 void leftovers_recover(const struct leftovers *l, struct tryouts *h);
-/* Pure. Returns GOAL_HALT as long as the files wait. */
+/* Returns what to do with the files: commit, roll back, or leave them again. Returns GOAL_HALT
+ * as long as they wait for a call. It does no I/O. */
 enum tryout_goal leftovers_goal(struct leftovers *l, const struct leftover_facts *f);
+/* Returns the time at which the host rolls back if no call has come. */
 uint64_t leftovers_deadline_ms(const struct leftovers *l);
 void leftovers_clear(struct leftovers *l);
 

@@ -9,9 +9,9 @@ struct plan_desk {
     struct plan_watch watch;
     struct answer_lease lease;
     struct turn_shell *turn;
-    struct planner *planner; /* NULL after the stop, as is `why` */
+    struct planner *planner; /* NULL after plan_desk_stop, as is `why` */
     struct why *why;
-    char *host; /* owned; the name in the standing, or NULL */
+    char *host; /* owned; the copy of the host's name that late_host.standing points to, or NULL */
 };
 
 static void on_question(struct plan_watch *w)

@@ -1,5 +1,10 @@
-/* All that an agent does for commands that speak through the keys of plans: `decree plan`,
- * `decree apply` and `decree why`. All functions but the first accept NULL. */
+/* `decree plan`, `decree apply` and `decree why` reach an agent through the keys of plans. The
+ * desk watches these keys, and hands each question or call to the module that answers it.
+ *
+ * Example: in an apply, the planner first answers the plan. When the command then calls this
+ * host, the turn (turn_shell.h) takes over.
+ *
+ * All functions but plan_desk_new accept NULL. */
 #ifndef DECREE_AGENT_PLAN_DESK_H
 #define DECREE_AGENT_PLAN_DESK_H
 
@@ -11,24 +16,27 @@ struct plan_desk;
 
 /* The set must outlive the desk, and the reporter its plan_desk_stop. */
 struct plan_desk *plan_desk_new(struct service_set *set, const struct reporter *reporter);
-/* As turn_shell_recover. */
+/* Takes over the turn that the previous agent process has left; see turn_shell_recover. */
 void plan_desk_recover(struct plan_desk *d, struct leftovers *leftovers);
 void plan_desk_set_standing(struct plan_desk *d, struct standing standing);
-/* An operator asks the host to try the version again that it has failed. */
+/* Lets a late host try the version that it has failed once more, at an operator's request. */
 void plan_desk_retry(struct plan_desk *d);
-/* As on_plan of struct sync_handler. */
+/* Takes an event of the watch on the plan's keys (on_plan in struct sync_handler). */
 void plan_desk_take_event(struct plan_desk *d, const struct v3_event *event);
-/* The site or the values have news. */
+/* Call this when the site or the values have changed. */
 void plan_desk_wake(struct plan_desk *d);
-/* Files of a proposal may be live. */
+/* Returns whether a turn is under way, so that files of a proposal may be live. */
 bool plan_desk_is_busy(const struct plan_desk *d);
-/* See turn_shell_awaits_pass. */
+/* Returns whether an apply would fail if the agent stopped now. */
 bool plan_desk_awaits_pass(const struct plan_desk *d);
-/* Rolls back. set->on_status follows when it is no longer busy. */
+/* Ends the turn because the agent stops. set->on_status is called when the desk is no longer
+ * busy. */
 void plan_desk_stop(struct plan_desk *d);
-/* After plan_desk_stop: waits for no command. The next start rolls back. */
+/* Stops waiting for running commands, after plan_desk_stop. The next start of the agent rolls
+ * back. */
 void plan_desk_abandon(struct plan_desk *d);
-/* After plan_desk_stop, when it is not busy. The loop must run before plan_desk_free. */
+/* Call this after plan_desk_stop, once the desk is not busy. The loop must run before
+ * plan_desk_free. */
 void plan_desk_close(struct plan_desk *d);
 void plan_desk_free(struct plan_desk *d);
 

@@ -1,5 +1,6 @@
-/* The transitions of a held service. Until a service has ended its halting, the running round is
- * its own, so the turn neither interrupts it nor waits for it at its end. */
+/* The transitions of a tryout; tryout.h has the diagram. In TRYOUT_HALTING the service still
+ * finishes an ordinary round. That round is not a part of the version, so a turn that ends early
+ * neither interrupts it nor waits for it. */
 #include "tryout.h"
 
 static enum tryout_work move(struct tryout *h, enum tryout_state to, enum tryout_work work)
@@ -9,7 +10,8 @@ static enum tryout_work move(struct tryout *h, enum tryout_state to, enum tryout
     return work;
 }
 
-/* A new instance must pass too. In a rollback, only the previous instance counts. */
+/* Returns whether the announced instance must pass its check. With the version it must, unless
+ * it was failing before. In a rollback it must only if it passed before the version. */
 static bool needs_instance(const struct tryout *h)
 {
     if (h->state > TRYOUT_SERVING) {
@@ -30,7 +32,8 @@ struct attempt_policy tryout_policy(const struct tryout *h)
         .is_single = !is_serving,
         .is_canary = h->is_canary && h->state == TRYOUT_INSTALLING,
         .is_live_only = is_serving,
-        /* They have not failed the version, and the previous backends may be long gone. */
+        /* If the version has not failed on this host, a failing verify does not roll the newer
+         * live keys back: the previous backends may be long gone. */
         .trusts_live_keys =
             h->state == TRYOUT_REFRESHING && h->must_settle && h->verdict == CHANGES_NONE,
         .is_restart = is_restart};
@@ -41,7 +44,9 @@ struct attempt_policy tryout_policy(const struct tryout *h)
 static enum tryout_work prepare(struct tryout *h, const struct tryout_facts *f)
 {
     struct monitor *m = &h->cycle->monitor;
-    /* A later host may fail only because its neighbours have changed by now. */
+    /* A service that fails already usually makes the host unfit for the test. That does not
+     * apply if the call insists, or brings an earlier baseline: the host may fail only because
+     * other hosts have changed by now. */
     const bool must_work = !f->call->has_baseline && !f->call->insists;
 
     h->was_broken = f->has_previous && monitor_was_broken(m);
@@ -98,7 +103,8 @@ static enum baseline baseline_unless(bool is_excused)
     return is_excused ? BASELINE_FAILS : BASELINE_PASSES;
 }
 
-/* A stopped unit has not read the files, and stays stopped. */
+/* Lets the monitor watch the service with the new files. A stopped unit is not watched: it has
+ * not read the files, and stays stopped. */
 static void watch(struct tryout *h, const struct tryout_facts *f)
 {
     struct monitor *m = &h->cycle->monitor;
@@ -107,7 +113,8 @@ static void watch(struct tryout *h, const struct tryout_facts *f)
         return;
     }
     h->must_settle = true;
-    /* Without a reload, the judge still knows earlier crashes. */
+    /* A single crash fails a canary only after a reload. Without a reload, the judge still
+     * counts crashes from before the version. */
     h->is_canary = h->is_canary && h->cycle->memory.last_reload != LAST_RELOAD_NONE;
     monitor_watch(m, f->signs.now_ms, baseline_unless(f->excuses.verify),
         baseline_unless(f->excuses.instance || !needs_instance(h)));
@@ -135,7 +142,8 @@ static enum tryout_work step_installing(struct tryout *h, const struct tryout_fa
                                       : move(h, TRYOUT_SERVING, TRYOUT_FOLLOW);
 }
 
-/* Too few backends leave the files as they are, with any version. */
+/* Returns whether this state of the cycle lets the tryout go on. Too few backends are no failure
+ * of the version: they leave the files unchanged with any version. */
 static bool keeps_serving(enum service_state state)
 {
     return service_state_has(state, TRAIT_WORKS | TRAIT_PENDING) || state == SERVICE_TOO_FEW;
@@ -179,7 +187,8 @@ static enum tryout_work step_ending(struct tryout *h, const struct tryout_facts 
     if (f->goal == GOAL_COMMIT) {
         return move(h, TRYOUT_COMMITTING, TRYOUT_COMMIT);
     }
-    /* No command shall see the files half restored. */
+    /* The rollback waits for a running health test, which must not see half-restored files, and
+     * for the drain. */
     if (h->cycle->monitor.run.is_running || f->awaits_drain) {
         return TRYOUT_WAIT;
     }
@@ -276,7 +285,7 @@ bool tryout_is_delayed(const struct tryout *h)
     return h->has_stopped_units && h->state <= TRYOUT_RELOADING;
 }
 
-/* A stop may take minutes. */
+/* Stopping a unit may take minutes, so other services do not wait for it. */
 enum tryout_state tryout_progress(const struct tryout *h)
 {
     return h->state == TRYOUT_STOPPING_UNITS ? TRYOUT_ENDED : h->state;

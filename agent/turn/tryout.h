@@ -1,7 +1,10 @@
-/* One service during the turn of its host. Pure: tryout_service.c does the work on a host, and
- * tests/fleet in a simulation. The participant sets the goal for all services together.
+/* An apply tests a version on the hosts before it writes the version to the store, so each host
+ * must be able to undo it. A tryout is the state machine of one service in such a test: it
+ * installs the version, serves with it, and then commits or rolls back. It does no I/O:
+ * tryout_service.c does the work on a host, and tests/fleet in a simulation. The participant
+ * (fleet/participant.h) sets one goal for all services of the host.
  *
- *     HALTING -> HALTED -> INSTALLING -> HOLDING -> ENDING -> COMMITTING ---------------> ENDED
+ *     HALTING -> HALTED -> INSTALLING -> SERVING -> ENDING -> COMMITTING ---------------> ENDED
  *                              |                     ^  |                                   ^
  *                              +---------------------+  |                                   |
  *          +--------------------------------------------+                                CLOSING
@@ -18,7 +21,11 @@
  * A rollback waits for no stop in another service. But it may need the previous files of that
  * service, so a failed reload is repeated once they are back.
  *
- * A restart is an installation without files, and has no way back. */
+ * A restart is an installation without files, and cannot be rolled back.
+ *
+ * Example: nginx passes with the version, and waits in TRYOUT_SERVING. Then another host fails,
+ * and the goal becomes GOAL_ROLL_BACK. The tryout restores the previous files, reloads nginx,
+ * and ends. */
 #ifndef DECREE_AGENT_TRYOUT_H
 #define DECREE_AGENT_TRYOUT_H
 
@@ -27,7 +34,8 @@
 enum tryout_role {
     TRYOUT_CHANGES,
     TRYOUT_RESTARTS,
-    TRYOUT_RESTS, /* the version may give files of this service to another service */
+    /* the service only halts, since the version may give its files to another service */
+    TRYOUT_RESTS,
 };
 
 enum tryout_goal {
@@ -37,7 +45,7 @@ enum tryout_goal {
     GOAL_COMMIT,
     GOAL_ROLL_BACK,
     GOAL_LEAVE,   /* the checkpoint stays for the next agent */
-    GOAL_ABANDON, /* the same, without a wait for any command */
+    GOAL_ABANDON, /* like GOAL_LEAVE, but without waiting for any command */
 };
 
 enum tryout_state {
@@ -70,56 +78,61 @@ enum tryout_work {
     TRYOUT_SWAP, /* this work and the next two are events of the cycle */
     TRYOUT_HALT,
     TRYOUT_INTERRUPT,
-    TRYOUT_STOP_UNITS, /* a command, which counts as a job */
+    TRYOUT_STOP_UNITS, /* runs a command; as during a job, tryout_step must not be called */
     TRYOUT_COMMIT,     /* the last four are jobs on the checkpoint */
     TRYOUT_NOTE_UNITS,
     TRYOUT_RESTORE,
-    TRYOUT_CLOSE, /* no reload is pending any more */
+    TRYOUT_CLOSE, /* records that the restored files need no further reload */
 };
 
 struct tryout_facts {
     enum tryout_goal goal;
     const struct host_call *call; /* for GOAL_PREPARE and GOAL_SWAP */
-    enum tryout_state slowest;    /* the least tryout_progress of all held services */
-    size_t n_delayed;             /* of them, by tryout_is_delayed */
+    enum tryout_state slowest;    /* the lowest tryout_progress of all services in the turn */
+    size_t n_delayed;             /* for how many of them tryout_is_delayed is true */
     bool awaits_drain;            /* the host may still get requests, so no rollback begins */
     struct monitor_facts signs;
     struct excuses excuses;
-    bool has_previous;    /* it runs with files of a known definition */
-    bool must_stop_units; /* by TRYOUT_NOTE_UNITS */
+    bool has_previous;    /* the service had files of a known definition before the version */
+    bool must_stop_units; /* the result of TRYOUT_NOTE_UNITS */
     bool has_undone; /* TRYOUT_RESTORE has brought files back, or stopped units wait for their start
                       */
-    bool has_moved;  /* in TRYOUT_RESTORED: these files lack newer live keys */
+    bool has_moved;  /* in TRYOUT_RESTORED: the restored files lack newer live keys */
 };
 
-/* Begin with the first three members, and halt the cycle. */
+/* The caller sets the first three members, zeroes the rest, and halts the cycle. */
 struct tryout {
     struct cycle *cycle;
     enum tryout_role role;
-    bool has_checkpoint; /* or may have one */
+    bool has_checkpoint; /* true as soon as the installation may have made a checkpoint */
 
     enum tryout_state state;
-    bool was_up, was_broken; /* before the version; a new service was neither */
+    bool was_up, was_broken; /* the health before the version; both are false for a new service */
     enum baseline instance;
     bool is_canary, is_abandoned;
-    bool has_stopped_units, has_overtaken; /* in its rollback */
-    /* From the swap on, until the version is stored or the program works with its previous files.
-     * So a program also counts as left down if the agent dies in between. */
+    /* During the rollback: this service has had to stop units; it has gone on while another
+     * service was still delayed by such a stop. */
+    bool has_stopped_units, has_overtaken;
+    /* True from the swap until the version is stored, or until the program works with its
+     * previous files again. So a program also counts as left down if the agent dies in between. */
     bool may_be_left_down;
     bool must_settle;           /* a program runs with the new files */
     enum changes_state verdict; /* CHANGES_UNFIT or CHANGES_FAILED; else CHANGES_NONE */
-    struct finding failure;     /* of the verdict; the caller clears it */
+    struct finding failure;     /* the reason for the verdict; the caller clears it */
     const char *aftermath;      /* static; what is still wrong after the rollback, or NULL */
 };
 
-/* Call it after all news, and each time until it returns TRYOUT_WAIT; but not during a job. */
+/* Returns the next work. Call it after each event until it returns TRYOUT_WAIT, but not while a
+ * job runs. */
 enum tryout_work tryout_step(struct tryout *h, const struct tryout_facts *f);
+/* Returns how the cycle must treat new files in the tryout's current state. */
 struct attempt_policy tryout_policy(const struct tryout *h);
-/* Its state, as far as other services have to wait for it. */
+/* Returns the state as other services see it when they wait for this service. A service that is
+ * stopping units counts as TRYOUT_ENDED, so that they do not wait for the stop. */
 enum tryout_state tryout_progress(const struct tryout *h);
-/* A stop has delayed its rollback, which has not reloaded yet. */
+/* Returns whether the rollback had to stop units, and has not finished its reload yet. */
 bool tryout_is_delayed(const struct tryout *h);
-/* For the participant. */
+/* Returns the progress or the verdict of this service, in the participant's terms. */
 enum changes_state tryout_changes(const struct tryout *h, enum tryout_goal goal);
 
 #endif

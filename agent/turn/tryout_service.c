@@ -1,5 +1,6 @@
-/* Turns each work of a hold into terms and an event for the runner, or into a job on a worker
- * thread. The runner is halted during a job, so only one thread uses the checkpoint at a time.
+/* Turns each work of a tryout into inputs (terms) and an event for the runner, or into a job on a
+ * worker thread. The runner is halted during a job, so only one thread uses the checkpoint at a
+ * time.
  *
  * A failed job leaves an undecided change on the disk, which the next ordinary round rolls back. */
 #include "tryout_service.h"
@@ -81,7 +82,8 @@ static void stop_units(struct tryout_service *x)
 
 /* ---- terms ---- */
 
-/* Where the service was off, it is as new: its verify cannot judge the previous state. */
+/* Returns the definition from before the version, or NULL. A service that was switched off
+ * counts as new, since its verify cannot judge the previous state. */
 static const struct service *previous_of(const struct tryout_service *x)
 {
     const struct service *s = runner_installed(x->entry->runner);
@@ -108,7 +110,8 @@ static struct runner_terms terms_of_version(struct tryout_service *x)
         .had_instance = x->machine.instance == BASELINE_PASSES};
 }
 
-/* A new service gets only a reload without its files, which may well fail. */
+/* Returns the runner's inputs for a rollback. A new service has no previous files, so it only
+ * gets a reload without its files, and that reload may fail. */
 static struct runner_terms terms_of_rollback(struct tryout_service *x)
 {
     const struct service *previous = previous_of(x);
@@ -126,7 +129,8 @@ static void start(struct tryout_service *x, struct runner_terms terms, enum cycl
     tell(x, kind);
 }
 
-/* Such a setup counts as a changed command, so a reload and a verify follow it. */
+/* Returns whether the call runs a setup that a rollback or a failed apply has skipped. Such a
+ * setup counts as a changed command, so a reload and a verify follow it. */
 static bool runs_left_setup(const struct tryout_service *x, const struct host_call *call)
 {
     if (!call->runs_left_setups || x->version.is_retired) {
@@ -144,7 +148,8 @@ static void install(struct tryout_service *x, const struct host_call *call)
     terms.repairs = call->repairs;
     terms.version = (struct version_place){call->plan, call->reverts_to, call->reverts_until};
     terms.is_resumed = checkpoint_is_open(&x->checkpoint);
-    if (!terms.is_resumed) { /* else the last agent has tried the commands */
+    if (!terms.is_resumed) {
+        /* In a resumed installation, the previous agent process has tried the commands already. */
         terms.is_proposed = previous == NULL || !service_equal(previous, terms.s);
         terms.has_new_commands = service_set_has_new_commands(x->entry->set, previous, terms.s);
         terms.has_new_check = previous != NULL && !service_checks_alike(previous, terms.s);
@@ -155,7 +160,8 @@ static void install(struct tryout_service *x, const struct host_call *call)
     start(x, terms, EVENT_WAKE);
 }
 
-/* Live keys may have moved during the installation. */
+/* After the installation, lets the service follow the live keys. It wakes the cycle if they have
+ * changed in the meantime. */
 static void follow(struct tryout_service *x, const struct host_call *call)
 {
     struct runner_terms terms = terms_of_version(x);

@@ -1,21 +1,25 @@
-/* Does the work of tryout.h, with the service's own runner and its checkpoint. */
+/* Connects the state machine of a tryout (tryout.h), which does no I/O, to the runner and the
+ * checkpoint of a real service.
+ *
+ * Example: for TRYOUT_INSTALL it gives the runner the proposed definition and values, and wakes
+ * it. For TRYOUT_RESTORE it restores the checkpoint on a worker thread. */
 #ifndef DECREE_AGENT_TRYOUT_SERVICE_H
 #define DECREE_AGENT_TRYOUT_SERVICE_H
 
 #include "service_set.h"
 #include "tryout.h"
 
-/* A service's part of a version. All are references. */
+/* The definition and the values that a version has for one service. The pointers are references. */
 struct service_version {
     struct service *s;
     struct inputs *values;      /* NULL if nothing is rendered */
-    bool is_retired;            /* the version lacks the service, and gives files up */
+    bool is_retired;            /* the version removes the service, and gives up its files */
     struct wanted_paths *paths; /* or NULL */
     enum rollback_kind rollback;
     bool leaves_setups; /* as in struct runner_terms */
 };
 
-/* The same for all services of a turn. */
+/* The orders that all services of a turn share; see struct tryout_facts. */
 struct tryout_orders {
     enum tryout_goal goal;
     const struct host_call *call;
@@ -27,45 +31,50 @@ struct tryout_orders {
 
 struct checkpoint_job {
     uv_work_t request;
-    enum tryout_work work; /* TRYOUT_WAIT: none is under way */
+    enum tryout_work work; /* TRYOUT_WAIT if no job is running */
     int64_t revision;
     bool must_stop_units;
     struct err error;
 };
 
 struct tryout_service {
-    /* For its owner. */
+    /* The owner of the list uses these two members. */
     struct list link;
-    bool is_told; /* of its failure */
+    bool is_told; /* the failure of this service has been noted for the turn */
 
-    struct service_entry *entry; /* NULL after the release */
+    struct service_entry *entry; /* NULL once the runner is released */
     struct tryout machine;
     struct service_version version;
-    struct inputs *left; /* the values in the last agent's files; or NULL */
+    /* the values in the files that the previous agent process has left; or NULL */
+    struct inputs *left;
 
     /* Private. */
     char *name;           /* owned */
-    struct inputs *moved; /* a reference, or NULL */
+    struct inputs *moved; /* the previous values with newer live keys, for a rollback; or NULL */
     struct checkpoint checkpoint;
     struct change undone;
     struct checkpoint_job job;
-    struct service_command stop; /* of its units */
+    struct service_command stop; /* the command that stops units before a rollback */
 };
 
-/* Halts the service. The set's listener hears of all its news. */
+/* Asks the service to halt, and returns its new tryout. The set's listener is called after each
+ * step of the service. */
 struct tryout_service *tryout_service_new(
     struct service_set *set, const struct service *s, enum tryout_role role);
-/* Takes over the last agent's checkpoint. */
+/* Takes over the checkpoint that the previous agent process has left. left_consume has the
+ * values in those files, or is NULL. */
 void tryout_service_reopen(struct tryout_service *x, struct inputs *left_consume);
-/* The values in its present files, borrowed; NULL if they are unknown. */
+/* Returns the values in the installed files, borrowed, or NULL if they are unknown. */
 struct inputs *tryout_service_values(const struct tryout_service *x);
-/* Before the installation. Takes references. */
+/* Sets the version to install, and takes references to its parts. Call this before the
+ * installation begins. */
 void tryout_service_set_version(struct tryout_service *x, const struct service_version *version);
-/* The version's values have newer live keys. */
+/* Replaces the version's values after live keys have changed. */
 void tryout_service_set_values(struct tryout_service *x, struct inputs *values_consume);
-/* Returns whether it has made a step. */
+/* Makes one step of the state machine, and starts its work. Returns false if the tryout must
+ * wait. */
 bool tryout_service_step(struct tryout_service *x, const struct tryout_orders *orders);
-/* After the release. */
+/* The runner must be released first, so x->entry is NULL. */
 void tryout_service_free(struct tryout_service *x);
 
 #endif

@@ -1,4 +1,4 @@
-/* Steps the held services together, and gives each back to its feed when it has ended.
+/* Steps the tryouts together, and gives each service back to its feed when it has ended.
  *
  * A version may read live keys outside the agent's mirror, so the turn follows them itself. */
 #include "tryouts.h"
@@ -92,7 +92,8 @@ void tryouts_prepare(struct tryouts *h, const struct host_call *call, const stru
     {
         if (x->machine.role == TRYOUT_CHANGES && x->version.values == NULL &&
             !x->version.is_retired) {
-            x->machine.role = TRYOUT_RESTS; /* only the last agent's call had this service */
+            /* the previous agent process left this tryout, but the new call lacks it */
+            x->machine.role = TRYOUT_RESTS;
         }
         if (follows_live_keys(x)) {
             (void)key_view_add(&h->live, x->version.s->n_scopes, x->version.s->scopes);
@@ -121,7 +122,8 @@ void tryouts_end_drains(struct tryouts *h)
     drains_end(h->set->runners.drains, whole_turn);
 }
 
-/* A program that has never got the new files needs no drain for its way back. */
+/* Drains the services whose programs run with the new files. Other programs need no drain for
+ * the rollback. */
 static void drain_for_rollback(struct tryouts *h)
 {
     tryouts_for_each(x, h)
@@ -169,8 +171,9 @@ void tryouts_end(struct tryouts *h, enum tryout_goal goal, int64_t written_revis
 
 /* ---- steps ---- */
 
-/* The lines of an unwritten version may quote secrets, which no mask knows after the turn.
- * Several services may have the same unit. */
+/* Hides journal lines from `decree why`. Lines about a version that was not written may quote
+ * secrets, which no mask knows after the turn. This covers every service that shares a unit with
+ * x. */
 static void skip_journals(const struct tryouts *h, const struct tryout_service *x)
 {
     const uint64_t since_ms = h->orders.goal == GOAL_COMMIT ? h->began_ms : clock_wall_ms();
@@ -227,8 +230,8 @@ enum changes_state tryouts_step(struct tryouts *h)
     enum changes_state all = CHANGES_NONE;
 
     while (step_all(h)) {}
-    /* After a commit the feeds may still have the previous version, so that waits for the finish.
-     */
+    /* Releases the services that have ended. After a commit this waits for tryouts_finish, since
+     * the feeds may still have the previous version. */
     if (h->orders.goal != GOAL_COMMIT && h->orders.slowest > TRYOUT_RESTORED) {
         release_ended(h);
     }
@@ -251,7 +254,8 @@ void tryouts_finish(struct tryouts *h)
         was_undone = was_undone || x->undone.n > 0;
         tryout_service_free(x);
     }
-    if (was_undone) { /* the version may have harmed any service */
+    if (was_undone) {
+        /* The version may have harmed any service, so all monitors forgive the failures so far. */
         service_set_for_each (e, h->set) {
             runner_forgive(e->runner);
         }
@@ -261,14 +265,15 @@ void tryouts_finish(struct tryouts *h)
 
 /* ---- questions ---- */
 
-/* The files of a leaving service may belong to the version. */
+/* The turn also waits for removed services to stop, since the version may take over their files. */
 bool tryouts_are_at_rest(const struct tryouts *h)
 {
     return h->orders.slowest > TRYOUT_HALTING && h->set->runners.feeds->n_leaving == 0;
 }
 
-/* The second verify guards against an answer of the old process. The stamp excludes this, and so
- * does the proof of a reload. */
+/* Returns how long this service waits before its second verify, which guards against an answer
+ * of the old process. A follower needs no wait if a stamp or the proof of the reload rules this
+ * out. */
 static uint64_t settle_ms(const struct tryout_service *x, const struct host_call *call)
 {
     const struct service *s = x->version.s;
@@ -305,7 +310,8 @@ uint64_t tryouts_settle_ms(const struct tryouts *h)
     return ms;
 }
 
-/* Somebody may have stopped a crashing unit, and expects the rollback to bring it back. */
+/* Reports that the units of this service stay stopped. An operator may have stopped a crashing
+ * unit, and may expect the rollback to start it. */
 static void list_stopped_units(
     const struct tryout_service *x, struct arena *a, struct call_gaps *ret)
 {
@@ -319,7 +325,8 @@ static void list_stopped_units(
     }
 }
 
-/* A service that was not working has no visitors to lose. */
+/* A skipped drain is reported only for a service that was working, since no other service had
+ * requests to lose. */
 void tryouts_list_undrained(const struct tryouts *h, struct arena *a, struct call_gaps *ret)
 {
     tryouts_for_each(x, h)

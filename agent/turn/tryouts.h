@@ -1,4 +1,10 @@
-/* All services that a turn holds. They have a common goal, and a view of their live keys. */
+/* The services of a host take a version together, since they may share a program. This module
+ * keeps the tryouts (tryout.h) of a turn, gives them a common goal, and feeds them the live
+ * keys.
+ *
+ * Example: a version changes two services. After tryouts_prepare, tryouts_step returns
+ * CHANGES_READY once both have passed their checks. Only tryouts_swap lets them write their
+ * files. */
 #ifndef DECREE_AGENT_TRYOUTS_H
 #define DECREE_AGENT_TRYOUTS_H
 
@@ -6,10 +12,10 @@
 #include "tryout_service.h"
 
 struct tryouts {
-    /* Given. */
+    /* tryouts_init sets this member. */
     struct service_set *set;
 
-    /* Found. */
+    /* The caller may read these members. */
     struct list all;
     struct tryout_orders orders;
 
@@ -17,41 +23,49 @@ struct tryouts {
     struct key_view live;
     const struct tree *fixed_keys;
     bool drains_back;  /* the rollback waits for the drains */
-    uint64_t began_ms; /* since 1970 */
+    uint64_t began_ms; /* when the last service was added, in wall time */
 };
 
 #define tryouts_for_each(x, tryouts) list_for_each_entry (x, &(tryouts)->all, tryout_service)
 
 void tryouts_init(struct tryouts *h, struct service_set *set);
-/* Halts the service, unless it is held already. */
+/* Returns the tryout of this service. If there is none, it adds one, and asks the service to
+ * halt. */
 struct tryout_service *tryouts_add(
     struct tryouts *h, const struct service *s, enum tryout_role role);
-/* NULL unless the turn has held this service. */
+/* Returns the tryout of this service, or NULL. */
 struct tryout_service *tryouts_find(const struct tryouts *h, const char *name);
 
-/* The services stage and check their versions, and follow the live keys from now on. fixed_keys:
- * the version has its own values for them; or NULL. Both are borrowed until tryouts_end. */
+/* Lets the services stage and check their versions, and follow the live keys from now on.
+ * fixed_keys lists keys for which the version has its own values, and may be NULL. Both
+ * arguments are borrowed until tryouts_end. */
 void tryouts_prepare(
     struct tryouts *h, const struct host_call *call, const struct tree *fixed_keys);
-/* While the services prepare: all of them wait for the longest drain before the first swap, since
- * they may share a program. Returns whether they must still wait. */
+/* Drains the services that are ready to swap. All wait for the longest drain before the first
+ * swap, since they may share a program. Returns whether they must still wait. */
 bool tryouts_drain(struct tryouts *h);
-/* The host has passed, and may get requests again. */
+/* Ends the drains, so that the host gets requests again. */
 void tryouts_end_drains(struct tryouts *h);
 void tryouts_swap(struct tryouts *h);
-/* The host announces the instances of the version. */
+/* Announces the instances of the new version in the catalog. */
 void tryouts_announce(struct tryouts *h);
-/* Leads to CHANGES_NONE. */
+/* Sets the final goal, such as GOAL_COMMIT. tryouts_step returns CHANGES_NONE when it is
+ * reached. */
 void tryouts_end(struct tryouts *h, enum tryout_goal goal, int64_t written_revision);
-/* Call it after all news. */
+/* Steps all tryouts, and returns the highest of their states. Call it after each event. */
 enum changes_state tryouts_step(struct tryouts *h);
-/* In CHANGES_NONE: the services have their stored inputs again, and the list is empty. */
+/* Gives the services their stored definitions and values again, and empties the list.
+ * tryouts_step must have returned CHANGES_NONE. */
 void tryouts_finish(struct tryouts *h);
 
-/* As in struct participant_facts. */
+/* Returns whether all services of the turn have halted, and no removed service is still
+ * stopping. */
 bool tryouts_are_at_rest(const struct tryouts *h);
+/* Returns how long the host must wait after the reloads before it verifies again. */
 uint64_t tryouts_settle_ms(const struct tryouts *h);
+/* Adds each working service whose drain was skipped to *ret, with the reason. */
 void tryouts_list_undrained(const struct tryouts *h, struct arena *a, struct call_gaps *ret);
+/* Adds to *ret the reasons why new files may not be in effect, such as an unproven reload. */
 void tryouts_list_gaps(const struct tryouts *h, struct arena *a, struct call_gaps *ret);
 
 #endif

@@ -57,8 +57,9 @@ static bool has_output(const struct finding *f)
     return f->reason.output_path != NULL && f->reason.output_path[0] != '\0';
 }
 
-/* A job of systemd has an output only if the program has rejected the reload. The journal would add
- * only lines of success. */
+/* Returns whether the program's own error message is known already. A systemd job has output
+ * only if the program has rejected the reload, and the journal would then add only lines of
+ * success. */
 static bool has_words_of_program(const struct finding *f, const struct service *s)
 {
     const bool is_job = s->reload.argv != NULL && unit_job_is_named(s->reload.argv[0]);

@@ -1,10 +1,11 @@
-/* The values of a held version are fixed here. Only live keys change them later, so a put during
- * the apply waits for its end. */
+/* Fixes the values with which the services test a version. Only live keys change them later, so
+ * a put during the apply waits until the apply ends. */
 #include "turn_proposal.h"
 
 #include "service_inputs.h"
 
-/* A mirror does not know when a key was deleted, but the runner has seen it. */
+/* Returns the revision of the newest change of a shared key of the service, up to `revision`.
+ * The values do not tell when a key was deleted, so it asks the runner too. */
 static int64_t put_revision_of(const struct tryout_service *x, int64_t revision)
 {
     const struct inputs *all = x->version.values;
@@ -25,7 +26,8 @@ static int64_t add_tryout(struct tryouts *h, const struct proposal *p,
     _cleanup_inputs_ struct inputs *values =
         y->is_retired ? NULL : service_inputs(y->s, p->values, p->revision);
 
-    if (values != NULL && x->left != NULL) { /* the last agent has fixed them */
+    if (values != NULL && x->left != NULL) {
+        /* The previous agent process has fixed the shared values for this apply, so keep them. */
         _cleanup_inputs_ struct inputs *left = service_adopt_inputs(y->s, x->left);
 
         inputs_replace(&values, inputs_blend(left, INPUT_SHARED, values));

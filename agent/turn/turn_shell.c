@@ -1,6 +1,7 @@
-/* Each callback only wakes `step`, which gathers the facts and does the machine's work. A host has
- * one turn at a time. Its call comes from a command, or from the host itself if it is late. The
- * last agent's files come first. */
+/* Each callback only wakes `step`, which gathers the facts and does the participant's work. A
+ * host has one turn at a time. Its call comes from a command, or from the host itself if it is
+ * late. Files that the previous agent process has left are committed, rolled back or taken over
+ * first. */
 #include "turn_shell.h"
 
 #include <inttypes.h>
@@ -12,16 +13,19 @@
 #include "seal.h"
 #include "turn_proposal.h"
 
-enum { LATE_PATIENCE_MS = 5000 }; /* a command waits so long for the settling of a late host */
+/* If a late host must settle for longer than this, it gives up its own turn for an apply. */
+enum { LATE_PATIENCE_MS = 5000 };
 
 struct current_turn {
-    const struct host_call *call; /* of the link or of the late host; NULL: there is no turn */
+    const struct host_call *call; /* points into `link` or `late`; NULL if there is no turn */
     struct proposal *proposal;    /* owned, as are the tests */
     struct host_tests *tests;
     bool is_read;
-    int64_t revision, put_revision; /* of the values */
-    enum changes_state trouble;     /* found outside the held services; else CHANGES_NONE */
-    enum call_result result;        /* at its end */
+    /* the revision of the values, and of the newest put among them */
+    int64_t revision, put_revision;
+    /* a failure that no tryout has found, such as a failed read; else CHANGES_NONE */
+    enum changes_state trouble;
+    enum call_result result; /* set when the turn begins to end */
     struct texts recovered;
     struct arena memory;
 };
@@ -165,7 +169,8 @@ static void prepare(struct turn_shell *t)
     tryouts_prepare(&t->tryouts, call, p != NULL ? &p->changed : NULL);
 }
 
-/* Without a pause, the changed services have only just verified. */
+/* Starts the health tests of the host. Without a settling time, the first run skips the changed
+ * services, since they have only just passed verify. */
 static void test(struct turn_shell *t, bool is_first)
 {
     const bool is_fresh = is_first && tryouts_settle_ms(&t->tryouts) == 0;
@@ -221,7 +226,8 @@ static void answer(struct turn_shell *t)
     if (is_late(t)) {
         return;
     }
-    /* Only after a call-off is a service that stays down more important than the cause. */
+    /* The participant's own cause usually takes precedence over the failure of a service. After
+     * the command has called the turn off, a service that stays down matters more. */
     if (finding_is_set(&t->failure.finding) && (m->cause == NULL || m->result == CALL_BACK)) {
         add_failure(t, &a, &sealed);
     }
@@ -324,7 +330,8 @@ static void work(struct turn_shell *t, enum participant_work what, enum particip
 
 /* ---- the facts ---- */
 
-/* The baselines are found when the changed services have come to rest. */
+/* Starts to find out which services work before the change. It runs once the changed services
+ * have halted. */
 static void look_at_baselines(struct turn_shell *t)
 {
     if (t->now.tests == NULL) {
@@ -351,7 +358,8 @@ static enum changes_state look_at_changes(struct turn_shell *t)
         tryouts_drain(&t->tryouts)) {
         state = CHANGES_PREPARING;
     }
-    if (turn_failure_is_reading(&t->failure) && !t->is_stopping) { /* the answer waits for it */
+    if (turn_failure_is_reading(&t->failure) && !t->is_stopping) {
+        /* The answer must wait for the journal of the failed unit. */
         state = MAX(state, CHANGES_INSTALLING);
     }
     return MAX(t->now.trouble, state);
@@ -430,7 +438,8 @@ static void step_leftovers(struct turn_shell *t)
             finish_tryouts(t);
         }
     } else if (t->link.state == LINK_CLAIMED && t->link.call.plan == t->leftovers.call.plan) {
-        leftovers_clear(&t->leftovers); /* this turn takes the held services over */
+        /* the new turn takes over the tryouts of the previous agent process */
+        leftovers_clear(&t->leftovers);
         t->now.call = &t->link.call;
     } else {
         decide_leftovers(t);

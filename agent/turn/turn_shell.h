@@ -1,4 +1,9 @@
-/* This host's turn in `decree apply`: does the work that fleet/participant.h decides. */
+/* Runs this host's turn in an apply. The participant (fleet/participant.h) decides each step
+ * without I/O; this shell gathers its facts and does its work.
+ *
+ * Example: the command calls this host. The shell reads the proposal, starts a tryout for each
+ * changed service, and answers that the host has passed. It commits when the version is written,
+ * and rolls back if the apply ends without it. */
 #ifndef DECREE_AGENT_TURN_SHELL_H
 #define DECREE_AGENT_TURN_SHELL_H
 
@@ -9,13 +14,14 @@
 
 struct turn_shell;
 
-/* All must outlive the shell. */
+/* Everything that these members point to must outlive the shell. */
 struct turn_env {
     struct service_set *set;
     const struct reporter *reporter;
     struct plan_watch *watch;
     struct answer_lease *lease;
-    /* Hands over the proposal that the plan with this number has read; or returns NULL. */
+    /* Returns the proposal that the plan with this number has read, which the shell then owns;
+     * or NULL. */
     struct proposal *(*take_proposal)(void *data, int64_t plan);
     /* Gets the masked output of a failure in this plan. */
     void (*on_failure)(void *data, const struct service *s, int64_t plan, struct bytes output);
@@ -25,23 +31,27 @@ struct turn_env {
 };
 
 struct turn_shell *turn_shell_new(const struct turn_env *env);
-/* After the first configuration: takes over what the last agent has left, and empties it. */
+/* Takes over what the previous agent process has left, and empties *leftovers. Call this after
+ * the services are first configured. */
 void turn_shell_recover(struct turn_shell *t, struct leftovers *leftovers);
-/* A runner, the site or the values have news. */
+/* Call this when a runner has made a step, or when the site or the values have changed. */
 void turn_shell_wake(struct turn_shell *t);
-/* For the turns of a late host. */
+/* Returns the state with which this host catches up on a missed version. */
 struct late_host *turn_shell_late_host(struct turn_shell *t);
-/* The watch or the site may have news for the call. */
+/* Call this when the plan's keys or the site may have changed. */
 void turn_shell_see(struct turn_shell *t);
-/* Files of a proposal may be live, or the last answer is not sent. */
+/* Returns whether a turn is under way, or its last answer is not sent yet. */
 bool turn_shell_is_busy(const struct turn_shell *t);
-/* Whether an apply would fail if the agent stopped now, because its files have yet to pass. */
+/* Returns whether an apply would fail if the agent stopped now, because the new files have not
+ * passed yet. */
 bool turn_shell_awaits_pass(const struct turn_shell *t);
-/* Rolls back. set->on_status follows when it is no longer busy. */
+/* Ends the turn because the agent stops. set->on_status is called when the shell is no longer
+ * busy. */
 void turn_shell_stop(struct turn_shell *t);
-/* After turn_shell_stop: waits for no command. The next start rolls back. */
+/* Stops waiting for running commands, after turn_shell_stop. The next start of the agent rolls
+ * back. */
 void turn_shell_abandon(struct turn_shell *t);
-/* When it is not busy. The loop must run before turn_shell_free. */
+/* Call this once the shell is not busy. The loop must run before turn_shell_free. */
 void turn_shell_close(struct turn_shell *t);
 void turn_shell_free(struct turn_shell *t);
 
