@@ -4,7 +4,9 @@
 
 #include "state_queue.h"
 
-enum { REFRESH_MS = 60 * 1000 }; /* nothing tells the agent of a new mark on an old value */
+/* The mask is also renewed at this interval, since no event says that an existing key has become
+ * secret. */
+enum { REFRESH_MS = 60 * 1000 };
 
 static int remove_file(const struct state_dir *dir, const char *name)
 {
@@ -27,7 +29,8 @@ static void save(struct job_mask *m, struct bytes text)
     }
 }
 
-/* Without an answer of the store, the last known marks count. */
+/* Builds and saves the mask. If the store has not answered, the last known prefixes of secret
+ * keys are used. */
 static void on_marks(struct marks_waiter *waiter)
 {
     struct job_mask *m = container_of(waiter, struct job_mask, waiter);
@@ -49,7 +52,8 @@ static void on_timer(uv_timer_t *timer)
         return;
     }
     (void)uv_timer_start(timer, on_timer, REFRESH_MS, 0);
-    if (m->waiter.done == NULL) { /* else the mask will have these news too */
+    if (m->waiter.done == NULL) {
+        /* A refresh that is already under way will include this change too. */
         marks_refresh(m->marks, &m->waiter, on_marks);
     }
 }

@@ -1,5 +1,9 @@
-/* A job runs outside the agent, and with report_output it writes its output to the store itself. So
- * the agent keeps the mask of the host in a private file, as long as it has such a job. */
+/* A job runs outside the agent, and with report_output it writes its output to the store itself.
+ * It must hide secrets there, but does not know them. So the agent keeps the host's mask in a
+ * private file, as long as the host has such a job.
+ *
+ * Example: a backup job prints the database password. The job's wrapper reads this file, and
+ * masks the password before it reports the output. */
 #ifndef DECREE_AGENT_JOB_MASK_H
 #define DECREE_AGENT_JOB_MASK_H
 
@@ -10,7 +14,7 @@
 #include "state_dir.h"
 
 struct job_mask {
-    /* Given, and borrowed. */
+    /* The caller sets these members before job_mask_open. The pointers are borrowed. */
     const struct state_dir *dir;
     struct marks *marks;
     bool (*is_needed)(struct job_mask *m);
@@ -20,14 +24,15 @@ struct job_mask {
     bool is_open;
     uv_timer_t timer;
     struct marks_waiter waiter;
-    uint64_t saved_hash; /* of the file; 0 until the agent has looked */
+    uint64_t saved_hash; /* the hash of the saved file; 0 before the first save */
 };
 
-/* After the given members. */
+/* Call this after setting the caller's members. */
 void job_mask_open(struct job_mask *m, uv_loop_t *loop);
-/* The secrets may have changed. This function and the next also accept {0}. */
+/* Schedules an update of the file, since the secrets may have changed. This function and the
+ * next do nothing unless the mask is open. */
 void job_mask_wake(struct job_mask *m);
-/* The loop must run once more. */
+/* The loop must run once more before the struct is freed. */
 void job_mask_close(struct job_mask *m);
 
 #endif

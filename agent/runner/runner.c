@@ -50,7 +50,8 @@ static void end(struct runner *r)
     if (service_command_is_running(&r->signs.verify)) {
         service_command_cancel(&r->signs.verify);
     } else {
-        service_command_abandon(&r->signs.verify); /* it may wait for the program */
+        /* the command may still be waiting for the program to start */
+        service_command_abandon(&r->signs.verify);
         uv_close((uv_handle_t *)&r->timer, on_closed);
     }
 }
@@ -69,7 +70,7 @@ static void release(struct runner *r)
     renderer_release(&r->renderer);
 }
 
-/* Returns true with the next event. */
+/* Handles the notices of an action. Returns true if that gives the next event at once, in *ret. */
 static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
 {
     if ((notices & NOTICE_CANCEL) != 0) {
@@ -116,7 +117,8 @@ static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
     return r->cycle.attempt.state == ATTEMPT_DRAINING || instance_check_cancel(&r->instance);
 }
 
-/* Returns true with the next event. */
+/* Starts the work of an action. Returns true if the work has ended at once, with its event in
+ * *ret. */
 static bool work(struct runner *r, const struct cycle_action *a, struct cycle_event *ret,
     struct inputs **ret_newest)
 {
@@ -206,7 +208,8 @@ static void step(struct runner *r, struct cycle_event e)
     const bool was_writing = cycle_is_writing(&r->cycle);
 
     if (r->cycle.state == CYCLE_STOPPED) {
-        if (e.kind == EVENT_RECHECKED) { /* `end` has waited for it */
+        if (e.kind == EVENT_RECHECKED) {
+            /* end() has left the timer open until this canceled verify has ended. */
             uv_close((uv_handle_t *)&r->timer, on_closed);
         }
         return;

@@ -1,5 +1,9 @@
-/* Runs the cycle of a service (cycle.h) on this host: its renders, file jobs, commands and timer.
- * Runners do not know each other. */
+/* The cycle of a service (cycle.h) only decides. A runner does its work on this host: it
+ * renders, writes files, runs commands and keeps the timer. Runners do not know each other; they
+ * ask about other services through struct runner_env.
+ *
+ * Example: a key changes, and the feed wakes the runner. The cycle asks for a render, a check, a
+ * swap and a reload. The runner does each, and reports the result as the next event. */
 #ifndef DECREE_AGENT_RUNNER_H
 #define DECREE_AGENT_RUNNER_H
 
@@ -19,12 +23,14 @@
 
 struct runner;
 
-/* Seen from a service. The first two are only those of its version. */
+/* Selects the setups that a service asks about: those of services whose names sort before its
+ * own, those of all other services, or all. The first two cover only services that take the same
+ * version. */
 enum setup_circle { SETUPS_BEFORE, SETUPS_OF_OTHERS, SETUPS_ALL };
 
 /* Shared by all runners of an agent, and borrowed. `data` is that of runner_new. */
 struct runner_env {
-    struct service_command command; /* its given members, also the loop */
+    struct service_command command; /* the template for each command, with the event loop */
     const char *host;
     const struct state_dir *dir;
     struct feeds *feeds;
@@ -33,136 +39,150 @@ struct runner_env {
     struct v3_http *http;        /* for the URLs of verify */
     struct announcer *announcer; /* or NULL */
     struct drains *drains;       /* NULL without an announcer */
-    enum drain_order turn_drain; /* by the call of the present turn */
+    enum drain_order turn_drain; /* whether to drain, as the call of the current turn says */
     struct setups *setups;       /* NULL: no setup runs */
-    bool repairs_drift;          /* of all services */
-    bool is_once;                /* values do not change during this run */
+    bool repairs_drift; /* all services repair edited files, whatever their definitions say */
+    bool is_once;       /* values do not change during this run */
 
-    /* Shows the files, which are not written then. Or NULL. */
+    /* If not NULL, this shows the rendered files, and the runner does not write them. */
     void (*preview)(void *data, const struct rendered *rendered);
-    /* While it returns true, a reload waits a moment for runner_go_on. */
+    /* Returns whether other services still write files. A reload then waits briefly for
+     * runner_go_on. */
     bool (*others_write)(void *data);
-    /* While it returns true, the checks of a version wait for runner_check_step. */
+    /* Returns whether other services still stage a version. The checks then wait for
+     * runner_check_step. */
     bool (*others_stage)(void *data);
-    void (*list_step)(
-        void *data, struct step_files *ret);             /* by runner_add_to_step, for the others */
-    const struct finding *(*awaits_version)(void *data); /* as in struct cycle_facts */
-    struct wanted_paths *(*wanted_paths)(void *data);    /* borrowed; as in struct path_view */
-    bool (*has_due_setup)(void *data, enum setup_circle circle); /* by runner_has_due_setup */
-    bool (*has_setups)(void *data);                              /* by runner_has_setup */
-    /* The definition whose instance is in the catalog; or NULL. */
+    void (*list_step)(void *data, struct step_files *ret); /* calls runner_add_to_step for others */
+    const struct finding *(*awaits_version)(void *data);   /* as in struct cycle_facts */
+    struct wanted_paths *(*wanted_paths)(void *data);      /* borrowed; as in struct path_view */
+    bool (*has_due_setup)(void *data, enum setup_circle circle); /* see runner_has_due_setup */
+    bool (*has_setups)(void *data); /* whether any service has a setup */
+    /* Returns the definition whose instance is in the catalog, or NULL. */
     const struct service *(*announced)(void *data);
-    /* The cycle has had an event. has_written: cycle_is_writing has ended. */
+    /* Called after each event of the cycle. has_written says that cycle_is_writing has just
+     * become false. */
     void (*on_step)(void *data, bool has_written);
     void (*on_status)(void *data);
-    void (*on_kept)(void *data); /* its current files stay for good */
-    /* A file of a tree or of a set, whose directory may be new. */
+    void (*on_kept)(void *data); /* called when the installed files are final */
+    /* Called for each file of a tree or of a set, so that its directory is watched for edits. */
     void (*on_file)(void *data, const char *dest);
-    void (*on_unit)(void *data, const char *unit); /* its crashes concern the service */
+    void (*on_unit)(void *data, const char *unit); /* asks to watch this unit for crashes */
     void (*on_condition)(void *data);              /* is_off of the service has changed */
     void (*on_retired)(void *data);                /* runner_retire is complete */
     /* runner_stop is complete. The runner is freed when this returns. */
     void (*on_stopped)(void *data);
 };
 
-/* Nothing happens before its feed has news. */
+/* Returns a new runner, which does nothing until its feed has news. */
 struct runner *runner_new(const struct runner_env *env, struct service *s_consume, void *data);
 /* Ends checks and verifications, and waits for a reload. on_stopped follows, later. */
 void runner_stop(struct runner *r);
-/* The host has this service for good: it loads its kept values, and joins its rollout. */
+/* Loads the kept values, and joins the rollout. Call this for a service of the configuration,
+ * but not for a service that only a tryout has. */
 void runner_configure(struct runner *r);
-/* Right after that: the files may come from this earlier definition. */
+/* Offers an earlier definition, right after runner_configure. The runner adopts it if the
+ * installed files come from it. */
 void runner_offer_previous(struct runner *r, const struct service *s);
 
-/* A new definition of the same service, for the next cycle. */
+/* Sets a new definition of the same service, which the next round takes. */
 void runner_set_service(struct runner *r, struct service *s_consume);
-/* The newest configuration is wrong, so the previous definition stays in use. NULL: it is right. */
+/* Reports an error in the newest configuration, while the previous definition stays in use. NULL
+ * clears the error. */
 void runner_set_config_error(struct runner *r, const char *text);
-/* Whether the condition of the service is false, until the next render. */
+/* Sets whether the condition of the service is false. The next render decides anew. */
 void runner_set_off(struct runner *r, bool is_off);
 /* Hands an event to its cycle. */
 void runner_tell(struct runner *r, struct cycle_event e);
-/* EVENT_WAKE or EVENT_RETRY, unless it is held. */
+/* Sends EVENT_WAKE or EVENT_RETRY to the cycle. It does nothing during a tryout. */
 void runner_wake(struct runner *r, enum cycle_event_kind kind);
 /* Returns whether the crashed unit is a dependent that may still retry after this runner's change.
  */
 bool runner_take_retry(struct runner *r, const char *unit);
-/* Ignores the units of other services. A retry counts only if the unit has got new files. */
+/* Tells the cycle of a crashed unit, unless the unit belongs to other services. If is_retry is
+ * set, the crash counts only if this service has changed the unit's files. */
 void runner_take_crash(struct runner *r, const char *unit, bool is_retry);
-/* Another service has written its files, or a drain has news. */
+/* Continues a cycle that waits for other services' files or for a drain, if the wait is over. */
 void runner_go_on(struct runner *r);
 /* Begins the drain of the definition in use, if it has this option. */
 void runner_claim_drain(struct runner *r);
 
-/* The service is gone from the site: the next cycle removes its given-up files, and reloads. Until
- * the next runner_set_service. */
+/* Call this when the site no longer has the service. The next round removes its given-up files,
+ * and reloads. runner_set_service cancels this. */
 void runner_retire(struct runner *r);
 
-/* For a pause: returns whether it is at rest. If not, it comes there. */
+/* Brings the runner to rest for a pause. Returns whether it is at rest already. */
 bool runner_yield(struct runner *r);
-/* `decree why` shows no earlier line of its journal. since_ms: since 1970. */
+/* Makes `decree why` skip the journal lines of this service before since_ms, a wall time. */
 void runner_skip_journal(struct runner *r, uint64_t since_ms);
 
 /* ---- the step of a turn (step_files.h) ---- */
 
-/* Whether it takes a version, and has yet to find its changed files. */
+/* Returns whether the runner installs a version, and has not found its changed files yet. */
 bool runner_is_staging(const struct runner *r);
 /* Adds the files of a version that wait for the swap. They are valid until the loop runs. */
 void runner_add_to_step(const struct runner *r, struct step_files *step);
-/* All services have found their changed files. */
+/* Starts the checks that were waiting until all services had found their changed files. */
 void runner_check_step(struct runner *r);
 
 /* ---- its setup ---- */
 
-/* Its next round has this definition, so other services wait for its setup. s may be NULL. */
+/* Notes that the next round has the definition `s`, so that other services wait for its setup.
+ * `s` may be NULL. */
 void runner_expect_setup(struct runner *r, const struct service *s);
-/* For a tick of the setups. Returns whether it still waits. */
+/* Continues a round that waits for setups, if it can. Returns whether the round still waits. */
 bool runner_poll_setup(struct runner *r);
+/* Returns whether this service has a pending setup that other services must wait for. */
 bool runner_has_due_setup(const struct runner *r);
 bool runner_has_setup(const struct runner *r);
 
 /* ---- its health ---- */
 
-/* For the watch of an apply. runner_wake_monitor must follow a question. */
+/* Returns the health monitor, which an apply uses to watch the service. After asking it for a
+ * run, call runner_wake_monitor. */
 struct monitor *runner_monitor(struct runner *r);
 struct monitor_facts runner_monitor_facts(const struct runner *r);
 void runner_wake_monitor(struct runner *r);
-/* As monitor_forgive. */
+/* Calls monitor_forgive, and sets the timer anew. */
 void runner_forgive(struct runner *r);
-/* As monitor_unwatch, and ends the run for which the watch has asked. */
+/* Ends an apply's watch of the service, and cancels a health test that the watch has started. */
 void runner_unwatch(struct runner *r);
-/* An apply begins, and the next answers of the pages become its baseline. */
+/* Call this when an apply begins. The next answers of the verify URLs become its baseline. */
 void runner_forget_pages(struct runner *r);
-/* The pages of this baseline which cannot test the apply. */
+/* Returns how many URLs of this baseline are excused, and so cannot test the apply. */
 int64_t runner_count_excused_pages(const struct runner *r);
-/* By the last survey; during a turn, by the survey before its change. */
+/* Returns whether any verify URL worked in the last survey. During a tryout, the survey before
+ * the change counts. */
 bool runner_has_working_page(const struct runner *r);
 
 /* ---- questions ---- */
 
-/* The revision of the last change of a shared key in its scopes; 0: none since its start. */
+/* Returns the revision of the last change of a shared key of the service, or 0 if the runner has
+ * seen none. */
 int64_t runner_put_revision(const struct runner *r);
-/* Whether keys other than live keys have changed since it had values. */
+/* Returns whether keys other than live keys have changed since the runner last woke its cycle. */
 bool runner_has_waiting_put(const struct runner *r);
-/* The definition of the files that have last stayed for good; or NULL. */
+/* Returns the definition of the last committed files, or NULL. */
 const struct service *runner_installed(const struct runner *r);
-/* The time in which the journal explains its state. */
+/* Returns the period in which the unit's journal explains the state of the service. */
 struct journal_span runner_journal_span(const struct runner *r);
-/* feed->s is the newest definition. */
+/* Returns the runner's feed, whose member `s` is the newest definition. */
 struct feed *runner_feed(struct runner *r);
 const struct cycle *runner_cycle(const struct runner *r);
-/* Fills state, reason, progress and times. Valid until the loop runs. */
+/* Returns the state, reason, progress and times of the service. The texts are valid until the
+ * loop runs. */
 struct service_line runner_status(const struct runner *r);
-/* The files of its site whose secrets each user can read. Valid until the loop runs. */
+/* Returns the files with secrets that every local user can read. The list is valid until the
+ * loop runs. */
 struct hazards runner_exposures(const struct runner *r);
-/* Its reason advises FLEET_GRANT. */
+/* Returns whether the host lacks a permission in the store for this service. The status then
+ * advises FLEET_GRANT. */
 bool runner_lacks_rights(const struct runner *r);
-/* The keys that its signed service ignores at present; only the newest, if they are many. */
+/* Returns the keys that a signed service ignores at present; only the newest, if there are many. */
 struct texts runner_ignored_keys(const struct runner *r, struct arena *memory);
-/* Whether any of its definitions has a job and report_output. */
+/* Returns whether the current, installed or next definition has a job and report_output. */
 bool runner_has_reporting_job(const struct runner *r);
-/* Adds the present, the earlier and the proposed values, which its files or the output of a command
- * may hold. */
+/* Adds the secrets among the newest, kept, refused and proposed values to the mask, since files
+ * or the output of a command may contain any of them. */
 void runner_fill_mask(struct runner *r, struct mask *mask);
 
 #endif

@@ -128,7 +128,8 @@ static void list_step(struct check_run *run, struct step_files *ret)
     }
 }
 
-/* A service without changed files runs a new check too. It needs a trial only for the step. */
+/* Returns where the checks run. If a version changes only the check, the check runs on the live
+ * files. It needs a trial only if other services of the version change files. */
 static enum check_place place_of_checks(struct runner *r)
 {
     _cleanup_(step_files_deinit) struct step_files others = {0};

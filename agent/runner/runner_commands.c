@@ -1,5 +1,5 @@
-/* Speaks to the program of a service: drains, and the signs of its health. The monitor's
- * signs run beside the cycle, and give way to a change. */
+/* Drains a service, and runs its health tests: verify, and the check of its announced instance.
+ * The monitor's tests run beside the cycle, and are canceled when a change needs to run alone. */
 #include "log.h"
 #include "runner_impl.h"
 
@@ -27,7 +27,8 @@ static void start_verify(struct runner *r, struct service_command *c, const stru
 
 /* ---- in a rollback ---- */
 
-/* After a run of verify. Returns whether the verify of the current version now runs instead. */
+/* In a rollback, the verify of either version may pass. If the verify of the rollback's target
+ * has failed, this starts the verify of the installed version, and returns true. */
 static bool tries_other_verify(
     struct runner *r, struct service_command *c, void (*done)(struct service_command *c))
 {
@@ -99,7 +100,8 @@ static void on_instance(struct instance_check *c, struct cycle_event result)
     runner_take(container_of(c, struct runner, instance), result);
 }
 
-/* Many a verify cannot run twice at once, and no command shall see a swap half done. */
+/* Many verify commands cannot run twice at once, and no command may see a half-done swap. So
+ * this cancels a running verify of the monitor, and defers the work until that has ended. */
 void runner_start_alone(struct runner *r, const struct cycle_action *a)
 {
     const struct service *s = a->is_former ? r->former : r->s;
@@ -176,11 +178,13 @@ static void on_monitored_units(struct service_command *c)
 static void start_monitored_verify(struct runner *r, const struct service *s)
 {
     struct program *program = r->env->command.program;
-    /* In any other state, the file has the output that the status points to. */
+    /* The monitor's verify may write the output file only if the service is ok, or an apply
+     * watches it. Otherwise the file has the output of the failure that the status points to. */
     const bool keeps_output =
         r->cycle.status.whole.state == SERVICE_OK || r->cycle.monitor.watch.crashes_max > 0;
 
-    /* It only runs the command. A program that has not started yet has not failed. */
+    /* In exec mode, the monitor's verify knows the program only while that has not started yet,
+     * so that this does not count as a failure. */
     r->signs.verify.program = program != NULL && program_is_unstarted(program) ? program : NULL;
     r->signs.verify.output_fd = keeps_output ? r->env->command.output_fd : -1;
     r->signs.verify.stamp = r->stamp;

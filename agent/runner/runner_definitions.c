@@ -87,7 +87,9 @@ bool runner_keeps_values(const struct runner *r)
     return r->rollout != NULL || service_is_tested_in_applies(r->s);
 }
 
-/* Equal definitions may differ in the signed values of this host, or of its further groups. */
+/* Returns whether the kept values were rendered with the definition in use. For a signed
+ * service, equal digests are not enough: the signed values of this host or of its other groups
+ * may differ. */
 static bool has_kept_definition(const struct runner *r, const struct inputs *kept)
 {
     if (r->s->signed_values != NULL && r->kept != NULL && !service_equal(r->kept, r->s)) {
@@ -103,7 +105,8 @@ static void adopt_values(struct runner *r)
         known != NULL ? inputs_ref(known) : saved_values_load(r->env->dir, r->s->name);
     struct inputs *kept = before != NULL ? service_adopt_inputs(r->s, before) : NULL;
 
-    /* For a service from the store, its record still knows the refused files. */
+    /* A service from the store may forget its refused values here, since its record still knows
+     * the refused files. */
     cycle_adopt_values(&r->cycle, kept, r->s->group != NULL);
     if (kept != NULL && has_kept_definition(r, kept)) {
         service_replace(&r->kept, r->s);
@@ -112,7 +115,7 @@ static void adopt_values(struct runner *r)
     }
 }
 
-/* r->s is new, or has other scopes. */
+/* Also runs whenever r->s is replaced, or follows other scopes. */
 void runner_configure(struct runner *r)
 {
     static const struct rollout_handler handler = {

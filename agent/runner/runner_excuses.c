@@ -1,8 +1,11 @@
-/* Gives rollback_rules.c the facts of a service, and reports the excused failures. */
+/* A rollback must not be stopped by a test that the bad version has broken already.
+ * rollback_rules.c decides which failures are excused. This file gathers the facts for that
+ * decision, and reports the excused failures. */
 #include "log.h"
 #include "runner_impl.h"
 
-/* Some services take a stored version without a turn, as with `rollout = all`. */
+/* Returns the facts for a rollback that reaches the service through the store, without a tryout,
+ * as with `rollout = all`. Its kind is ROLLBACK_NONE if the current change is no such rollback. */
 static struct rollback_facts rollback_by_store(const struct runner *r)
 {
     const struct version_proof *proof =

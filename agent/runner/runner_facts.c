@@ -1,5 +1,5 @@
-/* Describes the world to the cycle: the definition in use, and either the stored surroundings or
- * the terms of a turn. */
+/* Fills struct cycle_facts before each step of the cycle. The facts come from the definition in
+ * use, and either from the stored site and the rollout, or from the terms of a tryout. */
 #include "clock.h"
 #include "runner_impl.h"
 #include "service_facts.h"
@@ -15,7 +15,8 @@ const struct service *runner_judged(const struct runner *r)
     return r->installed != NULL || r->feed.is_in_tryout ? r->installed : r->s;
 }
 
-/* A round that began before the removal of its service may have rendered it without its values. */
+/* Returns why a change must wait, or NULL. A round that began before its service was removed
+ * must wait too, since it may have rendered the files without the deleted values. */
 static const struct finding *awaited_version(const struct runner *r)
 {
     static const struct finding removed = {
@@ -49,7 +50,8 @@ static struct cycle_facts facts_by_store(const struct runner *r)
     return f;
 }
 
-/* The turn itself waits for the second verify, so that live keys need not. */
+/* During a tryout, the cycle runs no second verify. The turn runs it, so that the cycle is free
+ * to follow live keys meanwhile. */
 static struct cycle_facts facts_by_terms(const struct runner *r)
 {
     const struct runner_terms *t = &r->terms;

@@ -22,7 +22,8 @@ static void add_terms(const struct runner_terms *t, struct change *c)
     wanted_paths_replace(&c->paths.wanted, t->paths);
 }
 
-/* Without a step before the swap, the job does both at once. */
+/* Returns whether the staging job must stop before the swap. If nothing has to run in between, a
+ * single job stages and swaps. */
 static bool stays_staged(const struct runner *r)
 {
     const struct cycle_facts f = runner_facts(r);
@@ -98,7 +99,8 @@ void runner_start_job(struct runner *r, const struct cycle_action *a)
     file_job_start(&r->job, a->work);
 }
 
-/* A change may still fail, so the list waits until the files stay. */
+/* Lists the files with secrets that every local user can read. It runs only when the files stay,
+ * since a change may still fail before that. */
 static void note_exposures(struct runner *r)
 {
     arena_deinit(&r->guards.exposed.memory);
@@ -167,7 +169,8 @@ static void accept_instances(struct runner *r)
     }
 }
 
-/* A written file causes another look at all files, but a removed file does not. */
+/* Starts another round after a removal, so that the status reports edited files that were left
+ * alone. A written file would cause such a round by itself, but a removed file does not. */
 static void report_spared_edits(struct runner *r)
 {
     const struct change *c = &r->job.change;
@@ -209,7 +212,8 @@ static void on_job(struct file_job *job)
         r->stamp = job->work == WORK_RESTORE ? job->change.record.stamp : job->change.stamp;
         r->times.file_changed_ms = clock_wall_ms();
     }
-    /* The verdict stands. The next start reloads the service once more. */
+    /* If only the record could not be written, the verdict still holds. The next start of the
+     * agent reloads the service once more. */
     if (job->error.text != NULL &&
         (job->work == WORK_ACCEPT || job->work == WORK_REFUSE || has_swapped)) {
         log_warn("cannot remember that the service has %s: %s service=%s",

@@ -1,5 +1,9 @@
-/* The parts of a runner. Each file below does one kind of the cycle's work, and owns the members
- * under its name. A part hands its results to the loop as events. */
+/* The private state of a runner, and the functions that its files share. Each file does one kind
+ * of the cycle's work, and owns the members of struct runner that are listed under its name. It
+ * hands its results to the loop in runner.c as events.
+ *
+ * Example: for WORK_RELOAD, runner.c calls runner_start_reload. When the last command ends,
+ * runner_reloads.c passes EVENT_DONE to runner_take. */
 #ifndef DECREE_AGENT_RUNNER_IMPL_H
 #define DECREE_AGENT_RUNNER_IMPL_H
 
@@ -17,7 +21,7 @@
 
 /* Wall times; 0: unknown. */
 struct runner_times {
-    uint64_t since_ms; /* of the shown state */
+    uint64_t since_ms; /* when the reported state began */
     uint64_t success_ms, file_changed_ms, reloaded_ms;
     uint64_t tried_ms; /* when the last reload with new files began */
 };
@@ -27,7 +31,7 @@ struct runner_shown {
     bool is_left_down; /* see runner_set_left_down */
 };
 
-/* The runs of the monitor, beside the work of the cycle. */
+/* The health tests that the monitor runs, beside the work of the cycle. */
 struct runner_signs {
     struct service_command verify;
     struct instance_check instance;
@@ -36,36 +40,41 @@ struct runner_signs {
 
 /* The URLs of a verify, with their values. All is owned. */
 struct url_list {
-    char **words; /* they end with NULL */
+    char **words; /* the URLs; the list ends with NULL */
     struct str_list with_values;
     char *error; /* why the values are missing; or NULL */
 };
 
-/* The change and the monitor never ask at the same time. */
+/* The state of a verify with URLs. The cycle and the monitor share it, since they never run
+ * verify at the same time. */
 struct runner_pages {
-    struct service_command *command; /* of the last run */
+    struct service_command *command; /* the command of the last run */
     bool is_survey;
-    struct url_list urls, previous; /* of the last run, and of the installed definition */
+    /* the URLs of the last run, and those of the installed definition */
+    struct url_list urls, previous;
     struct pages answers;
-    struct pages latest, of_apply; /* baselines */
+    /* the last survey, and the survey that is the baseline of an apply */
+    struct pages latest, of_apply;
 };
 
-/* Of its keys. */
+/* Which keys of the service have changed. */
 struct runner_changes {
-    bool has_live_key, has_other_key; /* since the last wake */
+    /* a live key, or another key, has changed since the last wake */
+    bool has_live_key, has_other_key;
     int64_t put_revision;
 };
 
 struct runner_setup {
-    /* Of its own setup. It is due from the new definition on, until a round knows better. */
+    /* The state of the service's own setup. A new definition makes it due, until a round finds
+     * that it need not run. */
     enum { SETUP_SETTLED, SETUP_DUE, SETUP_FAILED } state;
     /* SETUP_WAS_DONE: the host had run its text already, as after a rename of the service. */
     enum { SETUP_UNSEEN, SETUP_IS_RUN, SETUP_WAS_DONE } origin;
-    bool is_waiting; /* the round, for any setup */
-    unsigned run;    /* as from setups_begin */
+    bool is_waiting; /* the round waits for the setup of this or another service */
+    unsigned run;    /* the number that setups_begin has returned */
 };
 
-/* Of the running reloads. All is owned. */
+/* The restart commands that were added to the running reloads. The struct owns them. */
 struct runner_restarts {
     struct command *commands;
     size_t n;
@@ -86,15 +95,15 @@ struct runner_retries {
 
 struct runner_units {
     struct runner_restarts restarts;
-    bool has_tasks;                    /* changed files of systemd wait for unit_helper.h */
-    struct str_list owned;             /* the service units of the last render */
-    struct str_list changed;           /* as in NOTE_CHANGED */
-    bool has_unwatched;                /* NOTE_UNWATCHED has units */
-    bool has_jobs;                     /* NOTE_JOBS has units */
-    uint64_t version_began_ms;         /* since 1970 */
-    struct str_list interrupted;       /* as in NOTE_INTERRUPTED */
-    struct command note, apply, judge; /* of the running reloads */
-    struct str_list named;             /* by them */
+    bool has_tasks;              /* changed files of systemd wait for unit_helper.h */
+    struct str_list owned;       /* the service units of the last render */
+    struct str_list changed;     /* the units in the note NOTE_CHANGED (unit_notes.h) */
+    bool has_unwatched;          /* NOTE_UNWATCHED has units */
+    bool has_jobs;               /* NOTE_JOBS has units */
+    uint64_t version_began_ms;   /* when the installation of the version began, in wall time */
+    struct str_list interrupted; /* the units in the note NOTE_INTERRUPTED */
+    struct command note, apply, judge; /* the steps for units around the running reloads */
+    struct str_list named;  /* arguments for these steps, such as the units that the reloads name */
     struct str_list spared; /* stopped units that the live keys of this round have left alone */
     struct runner_retries retries;
 };
@@ -122,20 +131,22 @@ struct runner {
     struct runner_shown shown;
     struct runner_times times;
 
-    /* runner_definitions.c. All are references, and all but the first two may be NULL. */
-    struct service *s;         /* in use: `stored`, or that of the terms */
-    struct service *stored;    /* by the configuration */
-    struct service *next;      /* likewise, for the next round */
-    struct service *installed; /* of the last committed files */
-    struct service *former;    /* replaced from the store, until the new verify has passed */
-    struct service *kept;      /* has the templates of the kept values */
+    /* runner_definitions.c. The definitions are references, and all but the first two may be
+     * NULL. */
+    struct service *s;         /* the definition in use: `stored`, or the definition of the terms */
+    struct service *stored;    /* the definition from the configuration */
+    struct service *next;      /* a newer definition from the configuration, for the next round */
+    struct service *installed; /* the definition of the last committed files */
+    /* the previous definition from the store, until the new verify has passed */
+    struct service *former;
+    struct service *kept; /* has the templates of the kept values */
     bool is_retired, will_retire;
     char *cohort; /* owned */
     struct rollout *rollout;
 
     /* runner_values.c */
     struct feed feed;
-    struct feed_values values; /* of the last read */
+    struct feed_values values; /* the values of the last read */
     struct runner_changes changes;
     struct renderer renderer;
 
@@ -145,7 +156,7 @@ struct runner {
     /* runner_files.c */
     struct file_job job;
     struct runner_guards guards;
-    struct digest_id stamp; /* of the live files */
+    struct digest_id stamp; /* the stamp of the installed files */
 
     /* runner_checks.c */
     struct check_run checks;
@@ -168,8 +179,8 @@ struct runner {
     /* runner_units.c and runner_restarts.c */
     struct runner_units units;
 
-    /* runner_tryout.c. It has a reference to the values. */
-    struct runner_terms terms; /* {0}: the configuration and the feed are its inputs */
+    /* runner_tryout.c. The runner has a reference to terms.values. */
+    struct runner_terms terms; /* {0} while the configuration and the feed give the inputs */
 };
 
 static inline void runner_take(struct runner *r, struct cycle_event e)
@@ -196,13 +207,13 @@ static inline bool runner_is_retired(const struct runner *r)
 
 /* ---- runner_excuses.c ---- */
 
-/* For the log, and for the output of the rollback. */
+/* Reports a failure that does not stop a rollback, in the log and in the rollback's output. */
 void runner_note_excused(struct runner *r, const char *failure);
 
 /* ---- runner_facts.c ---- */
 
 struct cycle_facts runner_facts(const struct runner *r);
-/* The definition whose signs tell whether the present files work; or NULL. */
+/* Returns the definition whose health tests judge the installed files, or NULL. */
 const struct service *runner_judged(const struct runner *r);
 
 /* ---- runner_status.c ---- */
@@ -213,6 +224,7 @@ void runner_show_status(struct runner *r);
 /* ---- runner_definitions.c ---- */
 
 void runner_begin_round(struct runner *r);
+/* Returns whether the runner must remember the values of the installed files. */
 bool runner_keeps_values(const struct runner *r);
 /* Heeds the notices about the stored definition and its values. */
 void runner_note_stored(struct runner *r, unsigned notices);
@@ -220,18 +232,21 @@ void runner_note_stored(struct runner *r, unsigned notices);
 /* ---- runner_values.c ---- */
 
 void runner_init_values(struct runner *r);
-/* *ret_newest is the caller's. */
+/* Does WORK_READ. The caller must unref *ret_newest. */
 bool runner_read(struct runner *r, struct cycle_event *ret, struct inputs **ret_newest);
 bool runner_render(struct runner *r, const struct cycle_action *a, struct cycle_event *ret);
+/* Returns whether a newer definition waits, or the newest values give other files than the last
+ * render. */
 bool runner_has_other_files(struct runner *r);
 
 /* ---- runner_setup.c ---- */
 
 void runner_before_render(struct runner *r, const struct cycle_action *a);
-/* After the render. If it returns true, the rendered files are gone, and an event follows. */
+/* Call this after the render. Returns true if the round must wait for a setup. The rendered
+ * files are then freed, and an event follows later. */
 bool runner_awaits_setup(struct runner *r, const struct cycle_action *a);
 enum setup_phase runner_setup_phase(const struct runner *r, const struct cycle_action *a);
-/* Whether the text of its setup has run for this service. */
+/* Returns whether the current text of the setup has run for this service. */
 bool runner_has_run_setup(const struct runner *r);
 
 /* ---- runner_files.c ---- */
@@ -250,45 +265,50 @@ bool runner_check(struct runner *r, struct cycle_event *ret);
 void runner_init_commands(struct runner *r);
 struct cycle_event runner_command_event(const struct service_command *c);
 bool runner_awaits_drain(const struct runner *r);
-/* WORK_VERIFY, WORK_STOP_UNITS or WORK_SWAP. */
+/* Starts WORK_VERIFY, WORK_STOP_UNITS or WORK_SWAP, after canceling a running verify of the
+ * monitor. */
 void runner_start_alone(struct runner *r, const struct cycle_action *a);
 void runner_start_sign(struct runner *r);
 
 /* ---- runner_pages.c ---- */
 
-/* c is r->command or r->signs.verify. */
+/* Starts a verify with URLs. `c` is &r->command for the cycle, or &r->signs.verify for the
+ * monitor. */
 void runner_ask_pages(struct runner *r, struct service_command *c, const struct service *s,
     uint64_t timeout_ms, void (*done)(struct service_command *c));
 void runner_deinit_pages(struct runner *r);
 
 /* ---- runner_reloads.c ---- */
 
-/* WORK_RELOAD or WORK_START_UNITS. Returns false if there is nothing to run. */
+/* Starts WORK_RELOAD or WORK_START_UNITS. Returns false if there is nothing to run. */
 bool runner_start_reload(struct runner *r, const struct cycle_action *a);
 void runner_clear_evidence(struct runner *r);
 void runner_deinit_reloads(struct runner *r);
 
 /* ---- runner_restarts.c ---- */
 
-/* After the reloads are chosen, and before the steps for units. */
+/* Adds the restarts that units need, and drops needless commands. Call this after choosing the
+ * reloads, and before runner_add_unit_steps. */
 void runner_add_restarts(struct runner *r);
 void runner_deinit_restarts(struct runner *r);
 
 /* ---- runner_units.c ---- */
 
-/* After the files may have changed. */
+/* Reads the pending tasks and notes for units from the disk. Call this after each file job. */
 void runner_find_unit_tasks(struct runner *r);
-/* After a render. */
+/* Watches the service units among the rendered files for crashes. */
 void runner_watch_units(struct runner *r);
 /* Surrounds the chosen reloads with the steps for units. */
 void runner_add_unit_steps(struct runner *r);
-/* After the other reloads: whether the last of these steps has any work. */
+/* Returns whether the last of these steps, which judges the units, has any work. Ask after the
+ * other reloads. */
 bool runner_needs_unit_judge(const struct runner *r);
-/* After the job of WORK_STOP_UNITS. */
+/* Stops the units that the file job of WORK_STOP_UNITS has found. */
 void runner_stop_units(struct runner *r);
-/* Whether the monitor also tests that the changed daemons still run. */
+/* Returns whether the monitor also tests that the changed daemons still run. */
 bool runner_monitors_units(const struct runner *r);
-/* Just before the last of these steps. */
+/* Starts the grace period in which dependent units may exit and retry. Call this just before the
+ * step that judges the units. */
 void runner_begin_grace(struct runner *r);
 /* Runs UNITS_RUNNING for the monitor. `done` calls runner_end_unit_test. */
 void runner_start_unit_test(

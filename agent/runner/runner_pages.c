@@ -22,7 +22,8 @@ static enum baseline watched_as(const struct runner *r)
     return r->cycle.monitor.watch.signs[SIGN_VERIFY].baseline;
 }
 
-/* NULL if the run only asks whether any page works. */
+/* Returns the answers with which this run is compared, or NULL if it only asks whether any page
+ * works. */
 static const struct pages *baseline_of_run(const struct runner *r)
 {
     if (is_of_change(r) && !r->pages.is_survey) {
@@ -41,7 +42,8 @@ static void url_list_deinit(struct url_list *list)
     *list = (struct url_list){0};
 }
 
-/* values NULL: the service keeps none, so the newest values count. */
+/* Fills the values into the URLs of verify. If `values` is NULL, the service keeps no values,
+ * and the newest values are used. */
 static void fill_values(
     struct runner *r, const struct service *s, const struct inputs *values, struct url_list *ret)
 {
@@ -84,7 +86,8 @@ static struct url_list list_urls(
     return list;
 }
 
-/* A page must fit the files that serve it. A survey before the swap asks for the new files. */
+/* Returns the values to fill into the URLs, which must match the files that serve them. A change
+ * uses the new values, even in its survey before the swap, until it rolls back. */
 static const struct inputs *values_of_run(const struct runner *r, const struct service *s)
 {
     if (s != r->s) {
@@ -124,7 +127,8 @@ static void mark_if_from_values(const struct url_list *list, struct page *page)
 static void choose_routes(struct runner *r, const struct service *s)
 {
     struct runner_pages *p = &r->pages;
-    /* The target of a rollback cannot edit its verify to say that it means IPv6 alone. */
+    /* If verify is unchanged, its pages must keep working over IPv4. A rollback is exempt, since
+     * nobody can edit the old verify to say that it means IPv6 alone. */
     const bool needs_ipv4 = is_verify_unchanged(r, s) && !runner_excuses(r).unshared_pages;
 
     for (struct page *page = p->answers.items; page < p->answers.items + p->answers.n; page++) {
@@ -239,7 +243,8 @@ static void name_excused(struct runner *r, char *const *urls)
     }
 }
 
-/* The monitor asks again later, when no old worker can answer. */
+/* Reports the pages whose HTTP status differs from the apply's baseline. It runs after the
+ * monitor's tests too, since an old worker may have answered the first verify. */
 static void name_new_statuses(struct runner *r)
 {
     const struct pages *all = &r->pages.answers;
@@ -254,7 +259,9 @@ static void name_new_statuses(struct runner *r)
     }
 }
 
-/* Before the swap, a host is healthy even if it does not serve its next domain yet. */
+/* Returns the URLs that decide this run. If only the values of verify change, the survey before
+ * the swap judges the previous URLs: a host is healthy even if it does not serve its next domain
+ * yet. */
 static char *const *urls_to_judge(const struct runner *r)
 {
     const struct runner_pages *p = &r->pages;
@@ -265,7 +272,8 @@ static char *const *urls_to_judge(const struct runner *r)
     return is_verify_unchanged(r, p->command->s) ? p->previous.words : p->urls.words;
 }
 
-/* Values can give the same verify other URLs, so that a rollback has no working page to keep. */
+/* Returns whether a rollback has no URL to test. This happens if the same verify gets other URLs
+ * from its values, and all of them are excused. */
 static bool lacks_shared_test(const struct runner *r)
 {
     const struct runner_pages *p = &r->pages;
@@ -324,7 +332,8 @@ static void excuse_all_failures(struct pages *baseline)
     }
 }
 
-/* They decide nothing, but the operator learns whether they work again. */
+/* Also asks the URLs that a rollback brings back. They decide nothing, but the operator learns
+ * whether they work again. */
 static void add_returning_pages(struct runner *r, char *const *urls)
 {
     for (; *urls != NULL; urls++) {
@@ -349,7 +358,7 @@ void runner_ask_pages(struct runner *r, struct service_command *c, const struct 
     }
     if (p->is_survey) {
         add_to_survey(&p->answers, p->urls.words);
-        add_to_survey(&p->answers, p->previous.words); /* for a rollback */
+        add_to_survey(&p->answers, p->previous.words); /* a rollback needs their baseline */
     } else {
         p->answers = pages_choose(p->urls.words, baseline_of_run(r));
     }

@@ -11,8 +11,9 @@
 #include "service_facts.h"
 #include "unit_helper.h"
 
-/* A rollback does not depend on the commands of the version. But without other commands it tries
- * them, and ignores their failure. A hook of `keys` is left out, since it would lack its keys. */
+/* A rollback normally uses the commands of the previous definition. Returns true if that has
+ * none, so that the rollback tries the commands of the undone version, and ignores their
+ * failure. A hook of `keys` is never borrowed, since it would lack its keys. */
 static bool borrows_reload(const struct runner *r)
 {
     const struct change *undone = r->terms.undone;
@@ -106,7 +107,9 @@ static void log_success(struct runner *r, const char *deed, uint64_t took_ms)
 
 static void start_next(struct runner *r);
 
-/* The tasks for units end only with the last step. */
+/* Returns whether the next command runs even if the current command fails. If the failure is
+ * ignored anyway, pending tasks for units need the remaining steps, since only the last step
+ * completes them. */
 static bool may_fail(const struct runner *r)
 {
     const bool is_ignored = runner_is_retired(r) || r->s->is_off || borrows_reload(r);
@@ -124,7 +127,8 @@ static bool has_next(const struct runner *r)
     return all->list[all->next].command != &r->units.judge || runner_needs_unit_judge(r);
 }
 
-/* Beside its stopped units, a script may reload any other program. */
+/* Records which stopped units the command has left alone, and whether it may have reached a
+ * program. A script may reload other programs even if its units are stopped. */
 static void note_effect(struct runner *r, const struct service_command *c)
 {
     const struct command *command = current(r)->command;
@@ -138,7 +142,8 @@ static void note_effect(struct runner *r, const struct service_command *c)
     r->reloads.found_stopped = c->found_stopped;
 }
 
-/* The repetition and the rollback of live keys leave the same units alone. */
+/* Returns whether this round has left a stopped unit of this command alone. A repeated reload
+ * and a rollback must not start that unit either. */
 static bool was_spared(const struct runner *r, const struct unit_command *command)
 {
     for (size_t i = 0; i < command->n; i++) {
@@ -263,7 +268,8 @@ static void start_hook(struct runner *r, const struct service_file *keys)
     }
 }
 
-/* A removed service only tells its program that its files are gone. */
+/* Starts the current command. The hook of `keys` gets its keys, unless the service is removed or
+ * switched off: then the command only tells the program that its files are gone. */
 static void start_command(struct runner *r)
 {
     const struct service_file *keys = service_file_for(r->s, PURPOSE_KEYS);
@@ -318,8 +324,8 @@ static void start_next(struct runner *r)
     }
 }
 
-/* A reload tells a program that its files are gone. A service without sections has no such files.
- */
+/* A removed service reloads only to tell its program that its files are gone. Without file
+ * sections it had no such files, and skips the reload. */
 static bool has_nothing_to_tell(const struct runner *r)
 {
     return runner_is_retired(r) && service_file_for(r->s, PURPOSE_SECTION) == NULL;
@@ -349,7 +355,9 @@ bool runner_start_reload(struct runner *r, const struct cycle_action *a)
     choose_reloads(r, a);
     runner_add_restarts(r);
     runner_add_unit_steps(r);
-    if (!r->terms.policy.is_live_only) { /* else the turn still needs the evidence of its version */
+    if (!r->terms.policy.is_live_only) {
+        /* A reload for live keys keeps the evidence, since the turn still needs it for the
+         * version. */
         runner_clear_evidence(r);
     }
     r->command.stamp = r->stamp;

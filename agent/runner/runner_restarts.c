@@ -6,7 +6,9 @@
 
 static bool has_first_files(const struct runner *r)
 {
-    if (r->terms.undone != NULL) { /* the restart with these files is undone */
+    if (r->terms.undone != NULL) {
+        /* A rollback gives first files only if it removes a new service, whose restart it must
+         * undo. */
         return r->terms.is_retired;
     }
     return !runner_is_retired(r) && setups_awaits_first_files(&r->job.change.record);
@@ -31,7 +33,8 @@ static bool has_defaults(const struct runner *r, const char *unit)
     return setup_record_has_unit(r->env->setups->directory, unit);
 }
 
-/* Returns whether the command must still run. tasks: gets the added restarts too. */
+/* Adds the restarts that the units of this command need, also to `tasks`. Returns whether the
+ * command itself must still run. */
 static bool fit_command(struct runner *r, const struct unit_command *c, struct unit_tasks *tasks)
 {
     bool is_needed = c->n == 0 || c->does_more;
@@ -49,8 +52,9 @@ static bool fit_command(struct runner *r, const struct unit_command *c, struct u
     return is_needed;
 }
 
-/* The tasks run first, and then the added restarts. A remaining command may make a file for the
- * daemon, as postmap does, so all later commands stay too. */
+/* The order is: the tasks for units, the added restarts, and then the commands from the first
+ * that is still needed. That command may make a file for the daemon, as postmap does, so all
+ * later commands stay too. */
 void runner_add_restarts(struct runner *r)
 {
     _cleanup_unit_tasks_ struct unit_tasks tasks = {0};

@@ -70,7 +70,8 @@ static bool is_new_here(const struct runner *r)
     return !setups_know_service(r->env->dir, r->s);
 }
 
-/* Starts the service's own setup when its time has come. */
+/* Returns whether the round must wait for a setup. It starts the service's own setup once no
+ * earlier setup is due. */
 static bool must_wait(struct runner *r)
 {
     struct runner_setup *x = &r->setup;
@@ -83,7 +84,9 @@ static bool must_wait(struct runner *r)
         return needs_other_setups(r);
     }
     x->origin = SETUP_IS_RUN;
-    if (x->state != SETUP_FAILED) { /* no service waits for a repetition */
+    if (x->state != SETUP_FAILED) {
+        /* A failed setup stays failed while it is retried, so that other services do not wait
+         * for it. */
         x->state = SETUP_DUE;
     }
     if (!r->env->has_due_setup(r->data, SETUPS_BEFORE)) {
@@ -182,7 +185,8 @@ void runner_expect_setup(struct runner *r, const struct service *s)
     r->setup.state = is_due ? SETUP_DUE : SETUP_SETTLED;
 }
 
-/* In a turn, a failure ends the version. Elsewhere it must not stop the other services for good. */
+/* During a tryout, a failed setup keeps the other services waiting, since it ends the version
+ * anyway. At other times it must not block them forever. */
 bool runner_has_due_setup(const struct runner *r)
 {
     if (r->feed.is_in_tryout) {

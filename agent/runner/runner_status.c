@@ -61,7 +61,8 @@ void runner_show_status(struct runner *r)
             : state == SERVICE_OK                          ? 0
                                                            : r->times.success_ms;
         r->shown.state = state;
-        if (state == SERVICE_OK) { /* the output of failed commands is history */
+        if (state == SERVICE_OK) {
+            /* The service works again, so delete the output of its failed commands. */
             (void)unlinkat(r->env->dir->output_fd, r->s->name, 0);
             runner_set_left_down(r, false);
         }
@@ -117,7 +118,8 @@ bool runner_lacks_rights(const struct runner *r)
     return shown_finding(r)->state == SERVICE_DENIED || rollout_denial_of(r) != NULL;
 }
 
-/* A deletion has the revision 0, and may be the newest change. */
+/* Sorts keys with the newest first. A deleted key has the revision 0, and comes first, since it
+ * may be the newest change. */
 static int by_age(const void *a, const void *b)
 {
     const uint64_t x = (uint64_t)((const struct tree_entry *)a)->revision - 1;
@@ -182,7 +184,8 @@ void runner_fill_mask(struct runner *r, struct mask *mask)
     add_inputs(r, r->terms.s, r->terms.values, mask);
 }
 
-/* After a refusal, later lines are those of the previous files. */
+/* After a refusal, the span ends when the refusal began to show, since later lines come from the
+ * previous files. */
 struct journal_span runner_journal_span(const struct runner *r)
 {
     const struct runner_times *t = &r->times;

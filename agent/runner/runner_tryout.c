@@ -1,5 +1,5 @@
-/* The runner's side of a hold. The cycle puts its status and its kept values aside, so after a
- * rollback the service is where it was, and after a commit only the kept values move on. */
+/* The runner's side of a tryout. The cycle saves its status and its kept values first. So after
+ * a rollback the service is as it was, and after a commit only the kept values change. */
 #include "clock.h"
 #include "runner_impl.h"
 #include "saved_values.h"
@@ -30,7 +30,9 @@ void runner_recall_files(struct runner *r, bool is_new)
     } else if (r->installed != NULL) {
         r->installed->is_off = record.is_off;
     }
-    if (runner_has_terms(r)) { /* their templates may have read other parts of the catalog */
+    if (runner_has_terms(r)) {
+        /* Load the saved lists of instances again, since the templates of the terms may have
+         * read other parts of the catalog. */
         recall_deinit(&r->renderer.recall);
         r->renderer.recall = (struct recall){0};
         kept_recall_load(r->env->dir, r->s->name, &r->renderer.recall);
@@ -65,7 +67,8 @@ void runner_set_values(struct runner *r, struct inputs *values)
     }
 }
 
-/* The last agent's files have no terms. The site has their definition by now. */
+/* If the previous agent process has installed the files, the runner has no terms. The version is
+ * written by now, so the feed has their definition. */
 void runner_keep_files(struct runner *r, struct inputs *values, int64_t revision)
 {
     const struct service *s = runner_has_terms(r) ? r->terms.s : r->feed.s;
@@ -92,7 +95,8 @@ void runner_release(struct runner *r)
     inputs_replace(&r->terms.values, NULL);
     r->terms = (struct runner_terms){0};
     service_replace(&r->s, r->stored);
-    /* So a service switched on by a version stays announced. */
+    /* Take the condition from the installed files, so that a service that the version has
+     * switched on stays announced. */
     runner_set_off(r, r->installed != NULL ? r->installed->is_off : r->s->when != NULL);
     cycle_take_back(&r->cycle);
     cycle_resume(&r->cycle);
@@ -104,7 +108,8 @@ void runner_release(struct runner *r)
 
 /* ---- live keys ---- */
 
-/* The caller's; NULL unless the mirror is known to have them. */
+/* Returns the newest stored values, or NULL unless the mirror is known to have them. The caller
+ * must unref them. */
 static struct inputs *stored_values(const struct runner *r)
 {
     const int64_t revision = feed_revision(&r->feed);

@@ -1,5 +1,6 @@
-/* The runner's part for units of systemd. The swap has left tasks on disk (unit_swap.h). They come
- * before the service's own reloads, and the judgement of the units comes last. */
+/* Handles the systemd units of a service around its reloads. The swap leaves tasks on disk
+ * (unit_swap.h), such as restarting a changed unit. They run before the service's own reloads,
+ * and a last step judges whether the units work. */
 #include <inttypes.h>
 
 #include "log.h"
@@ -106,7 +107,8 @@ void runner_begin_grace(struct runner *r)
 {
     struct unit_grace *grace = &r->units.retries.grace;
 
-    /* Live keys that restart nothing must not prolong the grace of a held version. */
+    /* A change of live keys that restarts nothing must not prolong the grace period of a version
+     * in its tryout. */
     if (!r->terms.policy.is_live_only || r->units.named.n > 0) {
         grace->since_ms = monotonic_ms();
         grace->until_ms = grace->since_ms + MAX(r->s->verify.timeout_ms, (uint64_t)GRACE_MIN_MS);
@@ -114,7 +116,8 @@ void runner_begin_grace(struct runner *r)
     add_grace(*grace, &r->units.named);
 }
 
-/* After the reload, only the monitor of an apply can wait for a dependent. */
+/* Returns whether a dependent unit may still exit and retry without counting as a crash. It may
+ * until the reload ends, and during a tryout until the grace period is over. */
 static bool is_in_grace(const struct runner *r)
 {
     const enum attempt_state state = r->cycle.attempt.state;
@@ -148,7 +151,7 @@ static void forget_exits(struct runner *r)
     r->cycle.monitor.watch.awaits_dependent = false;
 }
 
-/* The grace limits the wait for a dependent. */
+/* If a dependent has exited, the test gets no timeout, since the grace period limits its wait. */
 void runner_start_unit_test(
     struct runner *r, const struct service *s, void (*done)(struct service_command *c))
 {
@@ -199,7 +202,9 @@ void runner_stop_units(struct runner *r)
 
 /* ---- around the reloads ---- */
 
-/* Live keys must be quick, and a reload or an `update` interrupts no other unit. */
+/* Returns the systemd verbs whose units get their dependents noted before the reload. For live
+ * keys only restarts count: such changes must be quick, and a reload or an `update` interrupts
+ * no other unit. */
 static unsigned verbs_to_note(const struct runner *r)
 {
     if (!r->reloads.is_live) {
@@ -286,6 +291,7 @@ bool runner_needs_unit_judge(const struct runner *r)
     if (r->reloads.is_back) {
         return u->changed.n > 0;
     }
-    /* For its remarks, and for the jobs. */
+    /* A version that restarts or owns units needs the step too, for its remarks about unproven
+     * units and to judge jobs. */
     return r->terms.is_new_version && (r->s->reload.units.restarts || service_owns_units(r->s));
 }

@@ -21,8 +21,8 @@ static void note_condition(struct runner *r, bool is_off)
     r->env->on_condition(r->data);
 }
 
-/* During a pause, or while it cannot be rendered, the condition stays as it was for the present
- * files. */
+/* Takes the service's condition from the record of the installed files. It is used during a
+ * pause, and when the condition cannot be rendered. */
 static void load_condition(struct runner *r)
 {
     _cleanup_record_set_ struct record_set record = record_store_service(r->env->dir, r->s->name);
@@ -84,11 +84,12 @@ bool runner_render(struct runner *r, const struct cycle_action *a, struct cycle_
         return ret->ok = true;
     }
     if (runner_has_terms(r)) {
-        q.newest = NULL;                             /* the mirror has other values */
+        q.newest = NULL; /* a tryout must not render from the mirror, which has the stored values */
         q.values.is_stale = r->terms.undone != NULL; /* a rollback asks the store for nothing */
     }
     is_done = renderer_start(&r->renderer, &q, ret);
-    /* A version may be the correction with which the refused instances pass. */
+    /* If too few instances are left, render again with the instances that a check has refused
+     * before: the new version may accept them. */
     if (is_done && r->terms.is_new_version && !ret->ok && ret->failure == SERVICE_TOO_FEW) {
         r->renderer.forgives = true;
         is_done = renderer_start(&r->renderer, &q, ret);
@@ -141,12 +142,16 @@ static bool on_key(struct feed *feed, struct bytes key)
     const struct service_parts *parts = &r->stored->parts;
     const bool is_seen = scopes_cover(parts->values.scopes, parts->values.n, key) ||
         scopes_cover(parts->catalog.scopes, parts->catalog.n, key);
-    /* The last render may have left keys out, or a canary may have these newer values. */
+    /* Usually only a key that the last render has read wakes the cycle. Any key of the service
+     * does so if that render may have left keys out, or if a change waits for a canary, which
+     * may have newer values. */
     bool is_apart = c->status.whole.state == SERVICE_TOO_FEW ||
         (c->values.newest != NULL &&
             (c->values.tried != 0 || !rollout_change_is_empty(&c->values.wish.change)));
 
-    if (!is_seen && r->stored->group != NULL) { /* a layer has the keys of all services */
+    if (!is_seen && r->stored->group != NULL) {
+        /* The layers of a host and its groups contain the keys of all services, so ignore the
+         * keys of others. */
         return false;
     }
     if (service_kind_of(r->stored, key) == INPUT_SHARED) {
@@ -169,7 +174,7 @@ void runner_wake(struct runner *r, enum cycle_event_kind kind)
         .has_live = r->changes.has_live_key,
         .is_live = r->changes.has_live_key && !r->changes.has_other_key};
 
-    if (r->feed.is_in_tryout) { /* its release is a wake */
+    if (r->feed.is_in_tryout) { /* The end of the tryout wakes the cycle anyway. */
         return;
     }
     r->renderer.forgives = r->renderer.forgives || r->changes.has_other_key;
@@ -183,7 +188,9 @@ static void touch(struct runner *r)
         !feed_values(&r->feed, &r->values)) {
         return;
     }
-    if (r->cycle.lacks_values) { /* the last news have not reached the files */
+    if (r->cycle.lacks_values) {
+        /* The last round had no values, so an earlier change may still be missing from the
+         * files. */
         runner_wake(r, EVENT_WAKE);
     } else {
         cycle_touch(&r->cycle, r->values.revision);

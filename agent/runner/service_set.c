@@ -1,5 +1,6 @@
-/* An entry lives until its runner has stopped, which is always in a later turn of the loop. So the
- * list never changes under a walk. */
+/* Keeps the list of services, and implements the callbacks of struct runner_env. An entry lives
+ * until its runner has stopped, which is always in a later iteration of the event loop. So no
+ * entry disappears while a function walks the list. */
 #include "service_set.h"
 
 #include "argv.h"
@@ -138,7 +139,8 @@ static void on_status(void *data)
     set->on_status(set->data, take_outcome(e));
 }
 
-/* A failed removal is repeated. */
+/* Ends a removed service once its files are gone. If the removal fails, the runner retries, and
+ * this is not called yet. */
 static void on_retired(void *data)
 {
     struct service_entry *e = data;
@@ -156,7 +158,8 @@ static void tell_listener(const struct service_set *set)
     }
 }
 
-/* They may hold secrets. And if the service returns, its hook must get all keys. */
+/* Removes the files that the agent has generated for a service. They may contain secrets, and if
+ * the service returns, its hook must get all keys again. */
 static int remove_generated(const struct state_dir *dir, const char *name)
 {
     _cleanup_free_ char *keys = xasprintf(STATE_GENERATED "/%s" SERVICE_KEYS_SUFFIX, name);
@@ -169,7 +172,7 @@ static int remove_generated(const struct state_dir *dir, const char *name)
     return 0;
 }
 
-/* The records of its paths stay. */
+/* Removes what the state directory has about a service, except for the records of its paths. */
 static void forget_service(const struct state_dir *dir, const char *name)
 {
     static const char *const directories[] = {
@@ -195,7 +198,8 @@ static void on_stopped(void *data)
     service_line_memo_deinit(&e->memo);
     free(e->name);
     free(e);
-    if (set->stop == STOP_NONE) { /* all services have waited for this end */
+    if (set->stop == STOP_NONE) {
+        /* Services get no values while another service is leaving, so wake them now. */
         feeds_tell(set->runners.feeds, FEED_WAKE);
     }
     tell_listener(set);
@@ -212,13 +216,15 @@ static void preview(void *data, const struct rendered *rendered)
     set->preview_outcome = MAX(set->preview_outcome, outcome);
 }
 
-/* A single program reads the files of all services. The services of a version may share one too. */
+/* Returns whether the service may share its program with other services. This is so in exec
+ * mode, with consul-template's options, and during a tryout. */
 static bool may_share_program(const struct service_entry *e)
 {
     return e->set->o->ct != NULL || e->set->o->program != NULL || e->feed->is_in_tryout;
 }
 
-/* A stop delays only services that may share its program, or need the port of its unit. */
+/* Returns whether `own` must delay its reload while `other` stops units. It must only if they
+ * may share a program, or if its own units may need the port of a stopping unit. */
 static bool waits_for_stop(const struct service_entry *own, const struct service_entry *other)
 {
     const bool stops =
@@ -280,7 +286,8 @@ static void on_step(void *data, bool has_written)
 {
     const struct service_entry *own = data;
 
-    if (runner_cycle(own->runner)->state == CYCLE_STAGING) { /* before any file has its values */
+    if (runner_cycle(own->runner)->state == CYCLE_STAGING) {
+        /* Renew the mask for jobs before any file has the new secrets. */
         job_mask_wake(&own->set->job_mask);
     }
     if (own->feed->is_in_tryout && !others_stage(data)) {
@@ -535,7 +542,9 @@ static bool has_service(const struct service_set *set, const char *name)
     return false;
 }
 
-/* A single run may use another configuration with the same state. */
+/* Forgets the saved state of services that are no longer configured, and returns whether there
+ * were any. A single run (once) forgets nothing, since it may use another configuration with the
+ * same state directory. */
 static bool forget_lost_services(const struct service_set *set)
 {
     _cleanup_str_list_ struct str_list names = record_store_list_services(set->runners.dir);
@@ -589,7 +598,9 @@ static const struct service *announced(void *data)
     return service_set_awaits_version(e) != NULL ? runner_installed(e->runner) : e->feed->s;
 }
 
-/* A version with only new values shares the definition, and so its condition. */
+/* Returns whether the service counts as switched off in the catalog. A version that changes only
+ * values shares the stored definition, and so changes its is_off. Until the version is
+ * announced, the state from before the tryout counts. */
 static bool is_off(const struct service_entry *e, const struct service *s)
 {
     return e->feed->is_in_tryout && e->announced == NULL ? e->was_off : s->is_off;
@@ -654,7 +665,7 @@ struct service_entry *service_set_begin_tryout(struct service_set *set, const st
 
 static void stop_entry(const struct service_entry *e)
 {
-    if (e->feed->is_in_tryout) { /* its turn ends first */
+    if (e->feed->is_in_tryout) { /* service_set_release stops it when its tryout ends. */
         return;
     }
     runner_stop(e->runner);
@@ -664,7 +675,8 @@ static void stop_entry(const struct service_entry *e)
     }
 }
 
-/* A guest with files keeps its record for the coming configuration. */
+/* Ends a service that only the tryout had. If its files stay, its record stays too, for the
+ * configuration that is about to arrive. */
 static void end_guest(struct service_entry *e, bool has_files)
 {
     e->is_guest = has_files;
@@ -685,7 +697,8 @@ void service_set_release(struct service_entry *e, bool has_files)
         end_guest(e, has_files);
     } else if (e->is_dropped && (has_files || !outlives_removal(e))) {
         end_dropped(e);
-    } else if (e->is_retiring || e->feed->feeds->is_paused) { /* no values will wake it */
+    } else if (e->is_retiring || e->feed->feeds->is_paused) {
+        /* No new values will wake a removed or paused service. */
         runner_wake(e->runner, EVENT_WAKE);
     }
 }

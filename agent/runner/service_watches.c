@@ -1,3 +1,5 @@
+/* Implements the callbacks of struct runner_env that concern setups, crashes and edited files.
+ * Each event goes to all runners that it may concern. */
 #include "service_watches.h"
 
 #include "record_store.h"
@@ -173,13 +175,15 @@ static void on_file_changed(void *data, const char *directory, const char *name)
     }
 }
 
-/* A busy service is looked at later. */
+/* Sends EVENT_EDIT to each idle service with an edited file. Returns false if a busy service
+ * must be told later. */
 static bool on_files_settled(void *data)
 {
     bool all = true;
 
     service_set_for_each (e, (struct service_set *)data) {
-        e->is_touched = e->is_touched && !e->feed->is_in_tryout; /* a cycle follows the release */
+        /* a tryout ignores edits, since a round follows its end */
+        e->is_touched = e->is_touched && !e->feed->is_in_tryout;
         if (e->is_touched && cycle_is_at_rest(runner_cycle(e->runner))) {
             e->is_touched = false;
             runner_tell(e->runner, (struct cycle_event){.kind = EVENT_EDIT});
