@@ -497,7 +497,8 @@ static int open_state(struct agent *a, struct err *reterr)
     return old_records_import(&a->dir, reterr);
 }
 
-/* Only an agent that takes part in applies can hold the files that its predecessor has left. */
+/* Only an agent that takes part in applies can take over the files that its predecessor has left.
+ */
 static void recover_files(const struct agent *a, struct leftovers *ret)
 {
     leftovers_load(ret, &a->dir);

@@ -96,7 +96,8 @@ const struct finding *feed_trouble(const struct feed *f);
 int64_t feed_revision(const struct feed *f);
 /* The host keeps this service as it is, since the store has an older version of the site. */
 bool feed_is_ahead(const struct feed *f);
-/* It is held or paused, or its definition and the mirror are of different versions of the site. */
+/* It is in a tryout or paused, or its definition and the mirror are of different versions of the
+ * site. */
 bool feed_is_withheld(const struct feed *f);
 /* The service has other scopes. After a turn of the loop, the mirror is planned once for all. */
 void feed_ask_plan(struct feed *f);
