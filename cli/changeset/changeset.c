@@ -145,8 +145,9 @@ static int suggest_large_files(struct changeset *c)
 
 /* ---- the last refusals ---- */
 
-/* The group loses its wide permission for the plan, but gets it back if the apply fails. Decree's
- * store hides the past of proposed values from it, and etcd cannot. */
+/* Adds a stop if a group could read a new secret in etcd's history. The group loses its wide
+ * permission for the plan, but gets it back if the apply fails. Decree's store then hides the
+ * past of proposed values from it, and etcd cannot. */
 static int check_history(struct changeset *c)
 {
     for (size_t i = 0; i < c->roles.n && c->store->is_on_etcd && c->policy.reads_directory; i++) {

@@ -22,22 +22,22 @@
 
 enum { CHANGESET_REFUSED = 1, CHANGESET_LACKS_READS };
 
-/* The request of the user. */
+/* What the user has asked for: the flags, the directory and the secrets. */
 struct wanted {
     const struct apply_options *options; /* borrowed, as are the texts */
-    const char *cluster;                 /* of --to, or NULL */
+    const char *cluster;                 /* the cluster that --to names, or NULL */
     bool can_ask;                        /* a person is at the terminal */
     struct checkout checkout;
     struct digest seed;    /* random; all new salts derive from it */
-    struct site site;      /* owned: the directory; empty for a rollback */
-    struct shaped secrets; /* owned: of --secrets */
+    struct site site;      /* the site in the directory, or empty for a rollback; owned */
+    struct shaped secrets; /* the values of --secrets; owned */
 };
 
 /* A sentence for the user, in the arena. */
 struct notice {
     const char *text;
     bool is_warning;
-    bool is_late; /* it follows the list of changes */
+    bool is_late; /* it is printed after the list of changes */
 };
 
 enum value_action {
@@ -48,13 +48,13 @@ enum value_action {
     VALUE_SECRET_ADOPTED, /* the store has the supplied secret already */
     VALUE_SECRET_RETYPED, /* a text becomes a boolean, or the reverse */
     VALUE_ROSTER,         /* the hosts of a group differ from the trusted list */
-    VALUE_DERIVED,        /* shapes, or a signed list */
+    VALUE_DERIVED, /* a key that the command derives: the shapes of values, or a signed list */
 };
 
 struct value_change {
     enum value_action action;
     struct key_change k;  /* from the store to the new version */
-    struct bytes earlier; /* of VALUE_ROSTER */
+    struct bytes earlier; /* for VALUE_ROSTER, the list of hosts to compare with */
 };
 
 /* A file on the hosts that no section has any more. */
@@ -64,11 +64,13 @@ struct file_change {
     bool keeps_all_files; /* it is a tree, and other sections have taken its files over */
 };
 
-/* The keys that a group may read. A prefix ends with a slash. */
+/* How the role of a group must change: the keys that it may read from now on, and no longer. A
+ * prefix ends with a slash. */
 struct role_change {
     const char *group;
     struct texts grants, revocations;
-    struct texts leaks; /* the revocations that must precede a secret */
+    /* The revocations that must happen first, or the group could read a new secret. */
+    struct texts leaks;
 };
 
 struct role_changes {
@@ -77,27 +79,33 @@ struct role_changes {
     bool needs_root;
 };
 
-/* A rollback undoes the versions after `target`, up to `undone`. */
+/* What a rollback does. It undoes the versions after `target`, up to and including `undone`. A
+ * rollback with --only is called a merge, since its site combines three versions. */
 struct way_back {
     const struct version_record *target, *undone; /* NULL in an apply */
-    int64_t revision;             /* hosts return to their files of this time; 0 in an apply */
-    int64_t until;                /* of a merge: their changes since this time stay */
-    struct site before, after;    /* of a merge: the sites of `target` and `undone` */
-    struct tree secrets;          /* of the target, as version_read_secrets has them */
-    struct tree changed_secrets;  /* by the undone versions; only keys, as in the next two */
-    struct tree unwanted_secrets; /* they are deleted */
-    struct tree present_secrets;  /* they stay as the current version has them */
-    struct tree puts;             /* in place of the site's values; is_skipped: a deletion */
-    bool is_doubtful;             /* a person should look at the notices first */
+    int64_t revision;          /* hosts return to their files of this time; 0 in an apply */
+    int64_t until;             /* in a merge, the changes after this revision stay */
+    struct site before, after; /* in a merge, the sites of `target` and `undone` */
+    struct tree secrets;       /* the secrets of the target, as version_read_secrets gives them */
+    /* The secrets that the undone versions have changed; this tree and the next two need only
+     * keys. */
+    struct tree changed_secrets;
+    struct tree unwanted_secrets; /* the secrets that the rollback deletes */
+    struct tree present_secrets;  /* the secrets that stay as the current version has them */
+    /* The puts that stood in place of the target's values; is_skipped marks a deletion. */
+    struct tree puts;
+    bool is_doubtful; /* a person should look at the notices first */
     /* The new version brings back a version that a rollback has undone. Both may be NULL. */
     const struct version_record *returning, *undone_by;
 };
 
-/* A key of neither `staying` nor `skipped` is compared as any value. */
+/* What happens to the secrets. A key that is in neither `staying` nor `skipped` is compared like
+ * any other value. */
 struct secret_changes {
     struct shaped supplied; /* by --secrets, or from the history for a rollback */
-    struct tree staying;    /* left alone, and named in the record */
-    struct tree skipped;    /* left alone in silence */
+    struct tree staying;    /* the secrets that are left alone, and that the new record names */
+    /* The secrets that are left alone, and that the new record does not name. */
+    struct tree skipped;
     struct texts new_marks;
     bool needs_record; /* no key changes, but the record of the secrets does */
 };
@@ -107,30 +115,35 @@ struct signing {
     struct trust trust;
     struct pairs usable; /* the signers whose keys the hosts know */
     struct pairs pinned; /* before an apply, the hosts should have these signers */
-    struct texts from;   /* of a rollback */
+    /* In a rollback, the keys that have signed the versions from which it is made. */
+    struct texts from;
     struct signed_store store;
-    const struct site *base; /* borrowed: `older`, the last site or the target; or NULL */
+    /* The checked version from which parts are taken over (trust.c), or NULL; borrowed. */
+    const struct site *base;
     struct site older;
     const struct site *verified; /* borrowed: the newest version of a present signer; or NULL */
     int64_t verified_number;
-    struct sealed sealed;     /* the secrets that may stay */
-    bool is_of_former_signer; /* the target of a rollback; a person must vouch for it */
-    bool has_stale_secrets;   /* a key that is no signer has changed them since the base */
-    size_t n_ignored;         /* kept keys, for which signing begins */
+    struct sealed sealed; /* the signed secrets that the new version may keep */
+    /* A former signer has signed the target of the rollback, so a person must vouch for it. */
+    bool is_of_former_signer;
+    bool has_stale_secrets; /* somebody who is no signer has changed the secrets since the base */
+    /* How many keys keep a put that the hosts would ignore once these keys are signed. */
+    size_t n_ignored;
     bool trusts_last;
     bool renews; /* all hosts must see the new statement, even if nothing else changes */
 
-    /* The usual diff does not show all that the statement covers. */
+    /* If the usual diff does not show all that the statement covers, the signer must also read
+     * `unverified`, the difference from `verified`. */
     bool shows_unverified;
     struct site_difference unverified;
     bool is_irreversible; /* no earlier version is signed, so no rollback can undo this one */
 
-    /* Before the first signature, and only if the version is tested. */
-    const char *objection;  /* forbids it; or NULL */
+    /* The command heeds these before it signs anything, since even a plan runs commands. */
+    const char *objection;  /* why the version must not be signed, or NULL */
     struct texts questions; /* each needs a person's yes */
 };
 
-/* All owned, but for the first block. */
+/* The change set owns all members, except the borrowed pointers in the first block. */
 struct changeset {
     const struct snapshot *store;
     const struct apply_options *options;
@@ -139,7 +152,7 @@ struct changeset {
     struct digest seed;
     struct policy policy;
 
-    size_t n_stages; /* are done */
+    size_t n_stages; /* how many stages are done */
     struct needs needs;
     struct err refusal;
     struct notice *notices;
@@ -149,54 +162,61 @@ struct changeset {
 
     /* The new version. */
     struct site site;
-    struct strbuf packed;         /* its files */
-    struct tree derived;          /* site_derived.h */
-    struct strbuf marks;          /* of the store and of the site */
+    struct strbuf packed; /* the files of the site, packed for the store */
+    struct tree derived;  /* the keys that the command derives; see site_derived.h */
+    struct strbuf marks;  /* the prefixes of secret keys, from the store and from the site */
     struct version_record record; /* without its author, message and signature */
     struct way_back back;
     struct secret_changes secrets;
     struct signing signing;
 
-    /* Its difference from the store. */
-    struct texts kept_services; /* have left the directory, and stay */
+    /* How the new version differs from the store. */
+    /* The services that the directory lacks, and that stay on the hosts. */
+    struct texts kept_services;
     struct file_change *files;
     size_t n_files;
     struct value_change *values;
     size_t n_values, n_conflicts;
-    struct tree writes;   /* values in order; is_deleted: a deletion */
-    struct tree replaced; /* the version keeps these for a rollback; see replaced.c */
+    struct tree writes;   /* the values to write, sorted by key; is_deleted marks a deletion */
+    struct tree replaced; /* the old values that the version keeps for a rollback; see replaced.c */
     struct role_changes roles;
     bool has_site;    /* `site` is complete */
-    bool is_compared; /* so is the difference */
-    bool differs;     /* from the store */
+    bool is_compared; /* the difference from the store is complete */
+    bool differs;     /* the new version differs from the store */
     bool is_changed;  /* it differs, or all hosts must see it anyway */
 
     struct arena memory;
 };
 
-/* The snapshot must outlive c, and may still be empty. */
+/* Begins a change set, and takes over all that `wanted_consume` owns. The snapshot must outlive
+ * c, and may still be empty. */
 void changeset_begin(struct changeset *c, struct wanted *wanted_consume, const struct snapshot *s);
 void changeset_deinit(struct changeset *c);
-/* Goes on as far as the snapshot allows. Returns 0 at the end, CHANGESET_LACKS_READS with `needs`,
- * or CHANGESET_REFUSED or -EINVAL with `refusal`. */
+/* Runs the stages as far as the snapshot allows. Returns 0 when the change set is complete.
+ * Returns CHANGESET_LACKS_READS if the caller must fetch `needs` and call again. Returns
+ * CHANGESET_REFUSED or -EINVAL with the cause in `refusal`. */
 int changeset_decide(struct changeset *c);
 
-/* The room for the changed values and the signatures in the version's txn. */
+/* Returns how many bytes the changed values and the signatures take in the version's txn. */
 size_t values_count_bytes(const struct changeset *c);
 
 /* ---- groups (reach.c) ---- */
 
+/* Returns whether the group's SITE_CURRENT, which names its bundle, would change. */
 bool changeset_changes_group(const struct changeset *c, const struct site_group *g);
 /* Whether the files, the values or the permissions of this group change. */
 bool changeset_concerns_group(const struct changeset *c, const struct site_group *g);
-/* Then even an equal site is tested and written, for all groups. */
+/* Returns whether all hosts must see this version, because the store has gone back or the
+ * signature must be renewed. Even an unchanged site is then tested and written. */
 bool changeset_concerns_all(const struct changeset *c);
-/* The groups whose hosts must read this version. asks_all: each group of the site. */
+/* Returns the groups whose hosts must read this version. With asks_all, that includes each group
+ * of the site. */
 struct texts changeset_touched(const struct changeset *c, bool asks_all, struct arena *memory);
 /* The new, changed and removed services of a group. */
 struct texts changeset_redefined(
     const struct changeset *c, const struct site_group *g, struct arena *memory);
-/* For the record: the services whose files or values change. */
+/* Returns each service whose files or values change, as GROUP/NAME. For a very long list, it
+ * returns only "*". */
 struct texts changeset_changed_services(const struct changeset *c, struct arena *memory);
 
 /* ---- permissions (roles.c) ---- */
@@ -206,10 +226,12 @@ static inline bool permission_is_prefix(const char *key)
     return key[0] != '\0' && key[strlen(key) - 1] == '/';
 }
 
-/* Another command may change the roles, so they are compared again before the write. */
+/* Adds the reads that changeset_compare_roles lacks. Both are public because another command may
+ * change the roles, so the command compares them again before the write. */
 void changeset_need_roles(const struct changeset *c, struct needs *ret);
+/* Returns the grants and revocations that each group needs for the new version. */
 struct role_changes changeset_compare_roles(const struct changeset *c, struct arena *memory);
-/* Empty for a group without a change. */
+/* Returns the change of this group. Its lists are empty if nothing changes. */
 struct role_change role_changes_find(struct role_changes changes, const char *group);
 
 /* ---- signing (trust.c, signers.c) ---- */
@@ -222,15 +244,16 @@ bool changeset_changes_signers(const struct changeset *c);
 
 #define ROLLBACK_FORCE_FLAG "--write-first"
 
-/* Fills `target` and `undone` of ret, by the options. */
+/* Chooses the versions of a rollback by the options, and sets ret->target and ret->undone.
+ * Returns 0, or an error if the store has no such version. */
 int rollback_find_versions(const struct snapshot *s, const struct apply_options *o,
     struct way_back *ret, struct err *reterr);
-/* The command to return to this version, with the user's flags; the caller's. further_flag may
- * be NULL. */
+/* Returns the command line for a rollback to this version, with the user's flags and
+ * further_flag, which may be NULL. The caller frees it. */
 char *rollback_command(const struct apply_options *o, int64_t version, const char *further_flag);
-/* The same for the user's own command, with its version. */
+/* Like rollback_command, but repeats the user's own rollback, with --only if it was given. */
 char *rollback_same_command(const struct changeset *c, const char *further_flag);
-/* The undone versions with any change. */
+/* Returns how many of the undone versions have changed anything. */
 size_t rollback_count_undone(const struct changeset *c);
 
 #endif

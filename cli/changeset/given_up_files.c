@@ -1,19 +1,24 @@
-/* Finds the dests that a version gives up (agent/config/given_up.h). The list of a group goes on in
- * later versions. It is a file of the site, so it reaches the hosts with the bundle. */
+/* When a version no longer has a file, each host must learn whether to remove or keep it, even a
+ * host that has missed several versions. So each group has a list of the dests that it has given
+ * up (agent/config/given_up.h). This file carries the lines of the last version over, and adds
+ * those of the new version. The list is a file of the site, so it reaches the hosts with the
+ * bundle. */
 #include "given_up.h"
 #include "set_names.h"
 #include "stages.h"
 
-enum { LINES_MAX = 1000 }; /* the oldest lines give way, but no line of the new version */
+/* A longer list drops its oldest lines, but no line of the new version. */
+enum { LINES_MAX = 1000 };
 
 struct listing {
     struct changeset *c;
     const char *group;
     const struct site_group *last, *wanted; /* `wanted` may be NULL */
     bool is_same_site;                      /* all other files equal those of the last version */
-    struct given_up earlier, of_target; /* of the last version, and of the target of a rollback */
-    struct given_up of_before;          /* of the target of --only */
-    struct given_up next;               /* it borrows its dests */
+    /* The lists of the last version, and of the target of a rollback. */
+    struct given_up earlier, of_target;
+    struct given_up of_before; /* the list of the version before the one that --only undoes */
+    struct given_up next;      /* the new list, which borrows its dests */
     size_t n_new;
 };
 
@@ -41,7 +46,7 @@ static struct given_up_line *find_line(
     return NULL;
 }
 
-/* It replaces an earlier line of the same kind and dest. */
+/* Appends a line to the new list, and removes an earlier line with the same kind and dest. */
 static struct given_up_line *add_line(struct listing *l, enum given_up_kind kind, const char *dest)
 {
     struct given_up *list = &l->next;
@@ -58,7 +63,8 @@ static struct given_up_line *add_line(struct listing *l, enum given_up_kind kind
 
 /* ---- the two sites ---- */
 
-/* The bits of its attributes; NULL if no section and no tree has the dest. */
+/* Returns the bits of the attributes that the group sets for this dest, or NULL if no section
+ * and no tree has the dest. */
 static const json_t *attrs_of(const struct site_group *g, const char *dest)
 {
     return g != NULL ? json_object_get(g->dests, dest) : NULL;
@@ -150,9 +156,10 @@ static bool loses_sections(const struct listing *l, const char *tree)
 
 /* ---- the lines of earlier versions ---- */
 
-/* The line of a file ends when a section claims the dest again. The line of a tree also serves a
- * remaining tree (compare_trees). It then ends with the tree, or with a section within the tree,
- * whose files may have to stay. */
+/* Returns whether an earlier line for this dest still applies. The line of a file ends when a
+ * section has the dest again. A rollback also adds a line for a tree that remains
+ * (compare_trees). That line ends when a section within the tree goes, since the files of this
+ * section may have to stay. */
 static bool is_still_given_up(const struct listing *l, const char *dest)
 {
     if (is_tree(dest) && attrs_of(l->last, dest) != NULL) {
@@ -161,7 +168,8 @@ static bool is_still_given_up(const struct listing *l, const char *dest)
     return attrs_of(l->wanted, dest) == NULL;
 }
 
-/* Whether the file lies in a remaining tree with a line. */
+/* Returns whether the file lies in a tree that is still in the site, and for which a rollback
+ * has added a line. */
 static bool is_in_reverted_tree(const struct listing *l, const char *dest)
 {
     for (size_t i = 0; i < l->earlier.n; i++) {
@@ -191,7 +199,8 @@ static bool still_holds(const struct listing *l, const struct given_up_line *lin
         return is_still_given_up(l, line->dest);
     case GIVEN_UP_MOVED:
         return !has_section(l->wanted, line->dest);
-    case GIVEN_UP_OFF: /* a file stays if a later version switches it off */
+    /* The line is not carried over, so a later version that switches the file off can keep it. */
+    case GIVEN_UP_OFF:
         return false;
     case GIVEN_UP_BACK:
         return l->next.n > 0;
@@ -201,7 +210,7 @@ static bool still_holds(const struct listing *l, const struct given_up_line *lin
         return !is_lost(l->wanted, l->last, line->dest) && is_in_reverted_tree(l, line->dest);
     case GIVEN_UP_LOST:
         return !l->c->store->reach.has_gone_back;
-    default: /* after a missed `kept`, a host still needs a copy of the file */
+    default: /* a host that has missed the version with the line `kept` still needs it */
         return true;
     }
 }
@@ -282,7 +291,8 @@ static void note_file(const struct listing *l, enum file_fate fate, const char *
         text_keep(&c->memory, dest), is_tree(dest) && keeps_all_files(l, dest)};
 }
 
-/* A partial rollback follows its target only for the dests leaving the site. */
+/* Returns the list that says what the target had done with this dest. If --only keeps later
+ * versions, the list of its target counts only for the dests that leave the site. */
 static const struct given_up *list_of_target(const struct listing *l, const char *dest)
 {
     const bool is_undone = attrs_of(l->last, dest) != NULL && attrs_of(l->wanted, dest) == NULL;
@@ -332,8 +342,8 @@ static void compare_section(struct listing *l, const char *name, const json_t *b
     }
 }
 
-/* Several trees may share a dest. If one of them goes, its files are no deleted entries of the
- * rest. */
+/* Several trees may share a dest. If one of them goes, its files are given up like those of a
+ * section. Otherwise a host would take them for files deleted from the remaining trees. */
 static void compare_shared_tree(struct listing *l, const char *tree)
 {
     const size_t n_left = count_sections(l->wanted, tree);
@@ -373,7 +383,8 @@ static void compare_trees(struct listing *l)
     }
 }
 
-/* Only a host knows whether a condition has become false. */
+/* Only a host knows whether a `when` has become false. So each section with a condition gets a
+ * line, which lets the host remove its file. */
 static void give_up_conditional(struct listing *l)
 {
     const json_t *section;
@@ -401,7 +412,7 @@ static bool is_gone_in_target(const struct listing *l, const char *dest)
     return false;
 }
 
-/* Whether a rollback has ended the keeping of some file in this list. */
+/* Returns whether the list has a kept file, and a rollback has gone back to before it was kept. */
 static bool has_reverted_keeping(const struct given_up *list)
 {
     for (const struct given_up_line *line = list->lines; line < list->lines + list->n; line++) {
@@ -413,8 +424,10 @@ static bool has_reverted_keeping(const struct given_up *list)
     return false;
 }
 
-/* A target that was a rollback itself has left the given-up files as its own target had them. The
- * applies after a rollback carry its line on, but may have kept further files since. */
+/* Returns the revision to whose state the hosts restore the given-up files. That is usually the
+ * revision of the target. If the target was a rollback itself, it is the revision to which that
+ * rollback went, which the last line of its list has. Later applies carry that line on, so it
+ * counts for them only if the rollback has undone the keeping of a file. */
 static int64_t revision_of_target(const struct listing *l)
 {
     const struct given_up *list = &l->of_target;
@@ -427,7 +440,7 @@ static int64_t revision_of_target(const struct listing *l)
     return way_back_is_partial(l->c) ? l->c->store->head->revision : l->c->back.revision;
 }
 
-/* Whether only a later version has kept the files of this line. */
+/* Returns whether the rollback undoes the version that has kept the files of this line. */
 static bool ends_keeping(const struct listing *l, const struct given_up_line *line)
 {
     if (line->kind != GIVEN_UP_KEPT || line->revision < revision_of_target(l)) {
@@ -455,8 +468,9 @@ static void go_back(struct listing *l)
     }
 }
 
-/* The command cannot compare the site with the lost versions, so it allows all that they may need.
- */
+/* After a restore of the store, hosts may have files of versions that the store has lost. The
+ * command cannot compare the site with these versions, so it adds each line that they might
+ * need. */
 static void give_up_lost_versions(struct listing *l)
 {
     json_t *sections = l->wanted != NULL && l->c->policy.goes_back ? l->wanted->sections : NULL;
@@ -502,7 +516,8 @@ static void list_lines(struct listing *l)
 
 /* ---- the lists ---- */
 
-/* A list keeps an empty group alive only for hosts that have files to remove. */
+/* Returns whether the list must be stored. A group that has left the site keeps its list only if
+ * its hosts have more to do than to keep files. */
 static bool is_needed(const struct listing *l)
 {
     for (size_t i = 0; i < l->next.n; i++) {
@@ -513,7 +528,8 @@ static bool is_needed(const struct listing *l)
     return false;
 }
 
-/* A merge has the lists of the current version. If it undoes that version, the target's count. */
+/* Returns the site whose lists describe the target. The site of a merge has the lists of the
+ * current version, so if --only undoes that version, the site before it counts instead. */
 static const struct site *site_with_lists(const struct changeset *c)
 {
     return c->policy.merges && !way_back_is_partial(c) ? &c->back.before : &c->site;
@@ -546,7 +562,8 @@ static void add_list(struct listing l, struct tree *lists)
     given_up_deinit(&l.next);
 }
 
-/* The lists count only in a rollback, since a directory has none. */
+/* Returns whether `s` has each file of `other` with the same contents. The lists of given-up
+ * files count only in a rollback, since a directory has none. */
 static bool has_files_of(const struct changeset *c, const struct site *s, const struct site *other)
 {
     for (size_t i = 0; i < other->files.n; i++) {
@@ -601,8 +618,9 @@ int files_give_up(struct changeset *c)
     return site_parse(&c->site, &c->refusal);
 }
 
-/* A list names a single version for all its dests, so a partial rollback cannot ask the hosts for
- * their files from before the undone version. */
+/* Rejects a rollback with --only that would have to restore a kept file. A list names a single
+ * version for all its dests, so it cannot ask for one file from before the undone version while
+ * the other files stay. */
 int files_check_partial(struct changeset *c)
 {
     for (size_t i = 0; i < c->n_files && way_back_is_partial(c); i++) {

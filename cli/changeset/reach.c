@@ -1,4 +1,5 @@
-/* Which groups a version concerns. The hosts of all other groups have no work with it. */
+/* Finds out which groups a version concerns: those whose services, permissions or values change.
+ * The hosts of all other groups have no work with it. */
 #include "stages.h"
 
 bool changeset_changes_group(const struct changeset *c, const struct site_group *g)
@@ -25,7 +26,8 @@ static bool sees_key(const struct changeset *c, const struct site_group *g, stru
 
 bool changeset_concerns_group(const struct changeset *c, const struct site_group *g)
 {
-    /* An undone version may have overwritten an edit by hand, as with --repair. */
+    /* A rollback concerns each group that has had a version since the target, even if its files
+     * are equal. That version may have overwritten an edit by hand, as with --repair. */
     if (c->policy.goes_back && snapshot_group(c->store, g->name)->changed_at > c->back.revision) {
         return true;
     }
@@ -103,7 +105,7 @@ static bool reads_written_key(const struct changeset *c, const char *group, cons
 
 struct texts changeset_changed_services(const struct changeset *c, struct arena *memory)
 {
-    enum { SERVICES_MAX = 100 }; /* each command reads all records */
+    enum { SERVICES_MAX = 100 }; /* keeps records small, since each command reads all of them */
     struct texts names = {0}, all = {0};
 
     for (const struct site_group *g = c->site.groups; g < c->site.groups + c->site.n_groups; g++) {

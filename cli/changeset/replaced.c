@@ -1,10 +1,12 @@
-/* A version keeps the values missing from the files of the version before: each secret and each
- * put replaced by it, and the puts standing on the site's plain values. The command seals them.
+/* A rollback must restore values that the files of its target do not have: secrets, and puts. So
+ * a version keeps each secret and each put that it replaces, and the puts that stand in place of
+ * the site's plain values. The command encrypts these entries.
  *
- * An entry is its base, a line break, a letter, and the value. The *base* names the site's own
- * value at that time, or is STANDS if the version leaves the key alone. Commands of release 0.7.0
- * ignore such an entry, since no value has that name. The letter HAS_DELETED also says that a
- * rollback has deleted a value of its site, since an absent key has no revision. */
+ * An entry is its base, a line break, a letter, and the value. The base names the site's own
+ * value at that time, so a rollback can tell whether the entry belongs to its target. It is
+ * STANDS if the version leaves the key alone. The letter HAS_DELETED also records that a
+ * rollback has deleted a value of its site, since an absent key has no revision that could show
+ * it. */
 #include "secret_record.h"
 
 #define STANDS "stands"
@@ -12,7 +14,8 @@
 
 enum { HAS_VALUE = 'v', IS_ABSENT = 'a', IS_GONE = 'g', HAS_DELETED = 'd' };
 
-/* Each entry may be NULL. The caller's. */
+/* Returns the base of an entry: the revision of a secret, or the digest of a plain value. Either
+ * argument may be NULL. The caller frees the result. */
 static char *base_of(const struct tree_entry *secret, const struct tree_entry *value)
 {
     if (secret != NULL) {
@@ -41,7 +44,9 @@ static bool lacks_put(const struct service_line *s, struct bytes key, const stru
     return false;
 }
 
-/* now NULL: somebody has deleted the key. */
+/* Returns whether the hosts have used this put, so that a rollback should restore it. That is
+ * false if a host has refused it, if it has a lease, or if the site signs the key. `now` is NULL
+ * if somebody has deleted the key. */
 static bool has_run(const struct snapshot *store, struct bytes key, const struct tree_entry *now)
 {
     if ((now != NULL && now->is_leased) ||
@@ -120,8 +125,9 @@ static struct past_value past_of(const struct tree_entry *e)
                      : (struct past_value){.state = PAST_ABSENT};
 }
 
-/* An entry without a value keeps a rollback from taking an unwanted put out of the history.
- */
+/* Keeps the secret that the version replaces. If that is a put which the hosts have not used, it
+ * keeps the last version's value instead. It adds an entry even if no value is known, or a
+ * rollback would take the unwanted put from the store's history. */
 static void note_secret(struct changeset *c, struct key_change k, const struct tree_entry *recorded)
 {
     const bool is_own =
@@ -222,7 +228,8 @@ bool replaced_is_deleted(const struct changeset *c, struct bytes key)
     return false;
 }
 
-/* A mark has no date, unless the site has brought it since the target. */
+/* Returns whether the key was a secret at the time of the target. The store does not record when
+ * a prefix was marked, so a mark counts as old unless the site has added it since the target. */
 static bool was_secret(const struct changeset *c, struct bytes key)
 {
     const struct strbuf *then = &way_back_target(c)->marks, *now = &c->store->last.marks;

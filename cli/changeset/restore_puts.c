@@ -6,7 +6,9 @@
 
 /* ---- the values at the end of the target ---- */
 
-/* The store may have forged an entry, so it must name a key that any put could set. */
+/* Returns whether a rollback may restore a kept put of this key. The store may have forged the
+ * entry, so it must be a key that any put could set: neither derived, nor signed, nor a supplied
+ * secret. The new site must also have the target's value for it. */
 static bool may_return(const struct changeset *c, struct bytes key)
 {
     const bool is_recorded = tree_find(&c->back.secrets, key) != NULL ||
@@ -46,8 +48,9 @@ static int64_t newest_source(const struct changeset *c)
     return 0;
 }
 
-/* A version keeps nothing when it replaces the site's own value, so only its files show this write.
- */
+/* Asks for the files of the undone versions before the newest kept put. A version keeps no entry
+ * when it replaces the site's own value, so only its files show that it has written the key
+ * first (drop_later_puts). */
 void puts_need(struct changeset *c)
 {
     int64_t newest;
@@ -80,7 +83,8 @@ static void restore_put(struct changeset *c, const struct version_record *v, str
     }
 }
 
-/* If this version has written the key first, the put has come after the target. */
+/* Drops the puts of each key that the version v has changed. A later version has kept these
+ * puts, so they came after v, and the target never had them. */
 static void drop_later_puts(struct changeset *c, const struct version_record *v)
 {
     const struct tree *target = &way_back_target(c)->values;
@@ -121,7 +125,8 @@ int puts_restore(struct changeset *c)
 
 /* ---- which keys get it ---- */
 
-/* A version also counts as the writer of a put after copying it into the site. */
+/* Returns whether the key is still as the undone versions have left it, so the rollback may
+ * write it. A version also counts as the writer of a put that it has copied into the site. */
 static bool is_left_by_undone(const struct changeset *c, struct key_change k)
 {
     const struct tree_entry *last = tree_find(&c->store->last.values, k.key);
@@ -137,7 +142,8 @@ static bool is_left_by_undone(const struct changeset *c, struct key_change k)
     if (same_value(k.after, last)) {
         return is_kept && writer == NULL;
     }
-    /* Before 0.7.0, a version has kept nothing if it named a key that was there already. */
+    /* An older version may have kept no entry for a key that existed before the site named it.
+     * So delete a key only if some version has written or kept it. */
     return k.after != NULL || writer != NULL || is_kept;
 }
 

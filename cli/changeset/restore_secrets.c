@@ -7,7 +7,8 @@
 #include "secret_digest.h"
 #include "stages.h"
 
-/* A host reads the layers of all its groups, so the layer of the key does not matter. */
+/* Returns whether a service of the target may read this key. A host reads the layers of all its
+ * groups, so the layer of the key does not matter. */
 static bool target_may_read(const struct changeset *c, struct bytes key)
 {
     const struct site *site = way_back_target(c);
@@ -53,7 +54,8 @@ static bool later_version_may_read(const struct changeset *c, struct bytes key)
     return false;
 }
 
-/* If a version has adopted a put, only its kept entry tells what came before. */
+/* Returns whether the secret in the store comes from the undone versions, and not from a put. If
+ * a version has only adopted a put, the answer is yes if a kept entry tells what came before. */
 static bool is_of_versions(const struct changeset *c, struct bytes key)
 {
     const struct tree_entry *now = snapshot_value(c->store, key);
@@ -76,7 +78,8 @@ static bool is_of_versions(const struct changeset *c, struct bytes key)
     return replaced_find(c, key).state != PAST_UNREAD;
 }
 
-/* The hosts of a signed site have ignored each put. */
+/* Returns whether the rollback restores this secret. In a signed site it does so after a put
+ * too, since the hosts have ignored that put. */
 static bool is_restored(const struct changeset *c, struct bytes key)
 {
     if (c->options->keeps_secrets || site_find_given(&c->site, key) != NULL) {
@@ -85,8 +88,9 @@ static bool is_restored(const struct changeset *c, struct bytes key)
     return is_of_versions(c, key) || (c->signing.is_on && site_signs_key(&c->store->last, key));
 }
 
-/* Where the history may have the target's secret, the better place first. 0: nowhere. Just before
- * the next version, the key has any renewal too. */
+/* Fills `ret` with the revisions at which the store's history may have the target's secret; 0
+ * means none. The revision just before the next version comes first, since it also has any
+ * renewal of the secret. */
 static void list_revisions(const struct changeset *c, struct bytes key, int64_t ret[2])
 {
     const struct tree_entry *recorded = tree_find(&c->back.secrets, key);
@@ -148,7 +152,8 @@ static struct past_value find_secret(const struct changeset *c, struct bytes key
     if (recorded == NULL) {
         return (struct past_value){.state = PAST_ABSENT};
     }
-    /* The undone versions may have changed it back. */
+    /* The history lacks the secret. But the undone versions may have changed it back, so the
+     * current value may be the right one. */
     if (now != NULL && secret_digest_matches(recorded->value, now->value)) {
         past = (struct past_value){PAST_FOUND, now->value};
     }

@@ -1,21 +1,23 @@
-/* Finds out whether the new version brings back a version after its rollback. This happens
- * when a directory still has all the undone lines, whatever else was edited. Several rollbacks in a
- * row have each left a version. */
+/* Finds out whether the new version brings back a version that a rollback has undone. This
+ * happens when a directory still has all the undone lines, whatever else was edited. After
+ * several rollbacks in a row, each undone version is checked. */
 #include "line_merge.h"
 #include "secret_digest.h"
 #include "stages.h"
 
-/* The changes which a rollback has undone, and which the current version still lacks. */
+/* Counts the changes that a rollback has undone and that the current version still lacks.
+ * n_repeated of them are in the new version. */
 struct undone {
     size_t n, n_repeated;
 };
 
-/* Each tree has the files of a site, or each has the values. */
+/* The files, or the values, of four sites: the undone version, its rollback, the current version
+ * and the new version. */
 struct four_trees {
     const struct tree *left, *rollback, *current, *wanted;
 };
 
-/* Of one file or value. Each may be NULL. */
+/* One file or value in each of these four sites. Each entry may be NULL. */
 struct four_entries {
     const struct tree_entry *left, *rollback, *current, *wanted;
 };
@@ -108,7 +110,8 @@ static void count_secrets(const struct changeset *c, const struct tree *left, st
     }
 }
 
-/* Further changes do not count: a colleague's checkout may have the fault and something new. */
+/* Returns whether the new version repeats each change that this rollback has undone. Further
+ * changes do not matter: a colleague's checkout may have the fault and something new. */
 static bool repeats_all_changes(struct changeset *c, const struct version_record *reverted,
     const struct version_record *rollback)
 {
@@ -129,7 +132,8 @@ static bool repeats_all_changes(struct changeset *c, const struct version_record
     return undone.n > 0 && undone.n_repeated == undone.n;
 }
 
-/* The version before this rollback; or NULL. */
+/* Returns the version that was live before this rollback, or NULL if this is no rollback or that
+ * version is gone. */
 static const struct version_record *left_by(
     const struct changeset *c, const struct version_record *rollback)
 {

@@ -3,7 +3,8 @@
 #include "scope.h"
 #include "stages.h"
 
-/* Of a group. Both sets keep the order of the services: {KEY: true}. */
+/* The permissions that a group lacks, and those that it no longer needs. Both are sets of the
+ * form {KEY: true}. */
 struct gap {
     json_t *missing, *surplus;
 };
@@ -37,7 +38,8 @@ static json_t *needed_by(const struct site_group *g)
     return ret;
 }
 
-/* Root may have granted any other range by hand. */
+/* Returns whether the permission covers a single key or a whole prefix. Root may have granted
+ * any other range by hand, and an apply leaves that alone. */
 static bool is_key_or_prefix(const struct permission *p)
 {
     _cleanup_strbuf_ struct strbuf end = {0};
@@ -48,8 +50,9 @@ static bool is_key_or_prefix(const struct permission *p)
     return bytes_eq(strbuf_bytes(&end), p->range_end);
 }
 
-/* `decree catalog allow` also grants permissions to announce, so only those of the last version
- * end. */
+/* Removes a permission of the role from gap.missing, or adds it to gap.surplus. `decree catalog
+ * allow` also grants permissions to announce, so such a permission is surplus only if the last
+ * version has needed it. */
 static void take_permission(const struct permission *p, const json_t *needed_last, struct gap gap)
 {
     const char *key = (const char *)p->key.data;
@@ -132,8 +135,9 @@ void changeset_need_roles(const struct changeset *c, struct needs *ret)
     }
 }
 
-/* Most deployers may read "/web/", but not the key "/web". The site has no value there, or they
- * could not apply it. So that permission can wait for root. */
+/* Returns the keys whose permissions this apply changes. It leaves out a key such as "/web" if
+ * the user may read only "/web/", as most deployers may. The site has no value there, or the
+ * user could not apply it, so that permission can wait for root. */
 static struct texts list_used_keys(const struct changeset *c, json_t *keys, struct arena *memory)
 {
     struct texts used = {0};
@@ -160,7 +164,8 @@ static bool has_foreign_key(const struct changeset *c, struct texts keys)
 
 /* ---- secrets ---- */
 
-/* For any name of a host. */
+/* Returns whether this permission could show the key to some host. A permission with the
+ * placeholder for a host's name counts for any name. */
 static bool may_show(const char *permission, struct bytes key)
 {
     const struct bytes all = bytes_str(permission);
@@ -187,8 +192,9 @@ static bool shows_new_secret(const struct changeset *c, const char *group, const
     return false;
 }
 
-/* With only "/a/" left, a host would take the key "/a" for missing, and might render without it. So
- * the prefix goes together with the key. */
+/* Finds the revocations that must precede a new secret. The prefix "/a/" goes together with the
+ * key "/a". With only the prefix left, a host would take the key for missing, and might render
+ * without it. */
 static void find_leaks(const struct changeset *c, struct role_change *change, struct arena *memory)
 {
     for (size_t i = 0; i < change->revocations.n; i++) {

@@ -22,7 +22,7 @@ struct secret_digest secret_digest_make(
     if (PKCS5_PBKDF2_HMAC(value.len > 0 ? (const char *)value.data : "", (int)value.len,
             (const uint8_t *)ret.text, SALT_DIGITS, ROUNDS, EVP_sha256(), sizeof(hash.data),
             hash.data) != 1) {
-        return (struct secret_digest){""}; /* as in the records of release 0.2.0 */
+        return (struct secret_digest){""}; /* an empty digest means that the value is unknown */
     }
     memcpy(ret.text + SALT_DIGITS, digest_id(&hash).text, sizeof(ret.text) - SALT_DIGITS);
     return ret;

@@ -31,12 +31,14 @@ static void warn_of_leaving(struct changeset *c, struct bytes key, const char *s
         source, word, deletion);
 }
 
-/* An export has no secrets, and nothing else may have a copy. */
+/* A secret stays when the site no longer gives it, since an export of the site has no secrets,
+ * and the store may have the only copy. */
 void secret_record_keep(struct changeset *c, struct bytes key)
 {
     const struct tree_entry *recorded = tree_find(&c->store->last.secrets.values, key);
     const struct tree_entry *last = tree_find(&c->store->last.values, key);
-    const struct tree_entry *now = tree_find(&c->store->keys.values, key); /* may be unread */
+    /* NULL if the key is absent or was not read. */
+    const struct tree_entry *now = tree_find(&c->store->keys.values, key);
     const bool has_secrets = c->options->secrets_path != NULL;
     struct version_secret secret = {key, now != NULL ? now->revision : 0, false, ""};
 
@@ -80,7 +82,8 @@ bool secret_record_matches(
         is_recorded(c, recorded, now->value);
 }
 
-/* Without a new record, the next renewal would count as a conflict. */
+/* Records a supplied secret that the store has already. Without a new record, the next renewal
+ * would count as a conflict. */
 static void adopt_secret(struct changeset *c, struct key_change k)
 {
     c->secrets.needs_record = true;
@@ -164,7 +167,7 @@ static void find_stale_copy(struct changeset *c, struct key_change k)
                       "older value on purpose, add --overwrite"});
 }
 
-/* The older value may have expired or leaked. */
+/* An older value of a secret may have expired or leaked, so the user must hear of it. */
 void secret_record_warn_of_older(struct changeset *c, struct states s)
 {
     _cleanup_free_ char *name = text_escaped(s.k.key);

@@ -16,7 +16,8 @@ enum fate {
 /* What is known of a key. Each entry may be NULL. */
 struct secret {
     struct bytes key;
-    const struct tree_entry *wanted, *last; /* among the values of both sites */
+    /* The key's value in the new site, and in the last version. */
+    const struct tree_entry *wanted, *last;
     const struct tree_entry *recorded, *now;
     bool is_unread;
     bool is_of_base; /* the base of a signed site has it among its values */
@@ -79,7 +80,9 @@ static bool prunes_secrets(const struct changeset *c)
     return c->options->secrets_path != NULL && c->options->prunes;
 }
 
-/* An export has the list without its secrets, and must not delete them. */
+/* Returns whether the site gives the list around this key as a whole: with secrets of its own,
+ * or empty. Only then is a missing secret dropped. An export has the list without its secrets,
+ * and must not delete them. */
 static bool has_list_with_secrets(const struct changeset *c, struct bytes key)
 {
     const struct bytes list = shapes_list_around(&c->site.shapes, key);
@@ -133,8 +136,9 @@ static enum fate fate_of(const struct changeset *c, const struct secret *s)
     return is_given(s->wanted) ? FATE_COMPARED : FATE_FOREIGN;
 }
 
-/* The store must neither end a signed secret, nor hide a default. An apply fails later for a secret
- * that stays without a signature. */
+/* Like fate_of, for a signed secret. The store is not trusted, so it can neither end a signed
+ * secret, nor hide a default behind a put. If a secret stays without a signature, the apply
+ * fails later. */
 static enum fate signed_fate_of(const struct changeset *c, const struct secret *s)
 {
     const bool is_sealed = tree_find(&c->signing.sealed.secrets.values, s->key) != NULL;
@@ -180,7 +184,8 @@ static void list_candidates(const struct changeset *c, struct tree *ret)
     (void)tree_sort(ret);
 }
 
-/* Nothing depends on the value of such a secret, so the journal is spared a denial. */
+/* Returns whether nothing depends on the value of this secret. The command then does not read
+ * it, which keeps a needless denial out of the audit log. */
 static bool is_uninteresting(const struct changeset *c, struct bytes key)
 {
     const struct tree_entry *recorded = tree_find(&c->store->last.secrets.values, key);
@@ -217,7 +222,7 @@ static struct secret secret_of(const struct changeset *c, struct bytes key)
         .is_unread = is_unread};
 }
 
-/* Adds the keys that hide their defaults to ret_secrets. */
+/* Decides the fate of each secret, and adds the keys that hide their defaults to ret_secrets. */
 static void decide_fates(struct changeset *c, struct tree *ret_secrets)
 {
     _cleanup_tree_ struct tree all = {0};
@@ -239,8 +244,8 @@ static void decide_fates(struct changeset *c, struct tree *ret_secrets)
 
 /* ---- shapes ---- */
 
-/* A version of release 0.2.0 has no shapes, and its rollback must not turn false into a text again.
- */
+/* Returns whether the rollback takes the shapes of secrets from its target. A record without a
+ * release has no shapes, and a rollback to it must not turn the boolean false into a text. */
 static bool restores_shapes(const struct changeset *c)
 {
     if (!c->policy.goes_back || c->options->keeps_secrets) {
@@ -296,8 +301,9 @@ static void find_shapes(struct changeset *c, struct tree *ret)
     c->secrets.needs_record = !bytes_eq(c->record.secret_shapes, c->store->head->secret_shapes);
 }
 
-/* Without a base, only the store says whether the site has secrets. It could deny them, and hosts
- * would get their defaults. */
+/* Demands --secrets if no present signer has signed the current secrets. Without a base, only
+ * the store says whether the site has secrets. It could deny them, and the hosts would get their
+ * defaults. */
 static int check_signed_secrets(struct changeset *c)
 {
     const bool lacks_base = c->signing.is_on && c->signing.base == NULL;

@@ -32,7 +32,8 @@ static bool guards_signers(const struct changeset *c)
     return changeset_changes_signers(c) && !is_forced(c);
 }
 
-/* Also while signing is off. */
+/* Returns the signers that the hosts should have now. While signing is off, it returns the last
+ * signers in the history. */
 static struct pairs last_signers(const struct changeset *c)
 {
     const struct statements *history = &c->signing.store.history;
@@ -64,7 +65,9 @@ void signers_need(struct changeset *c)
     }
 }
 
-/* A rollback has the commit of its target, and no signers, so the current version is not enough. */
+/* Rejects a change of signers that comes from an old checkout. It looks at each version with the
+ * present signers, since the current version may be a rollback, which names no signers and has
+ * the commit of its target. */
 static int check_checkout(struct changeset *c)
 {
     for (size_t i = 0; i < c->store->versions.n; i++) {
@@ -94,7 +97,8 @@ static int check_checkout(struct changeset *c)
     return 0;
 }
 
-/* A name may have blanks and commas. */
+/* Returns whether --restore-signer names this signer. The list is not split, since a name may
+ * have spaces and commas. */
 static bool is_restored(const struct apply_options *o, const char *name)
 {
     _cleanup_free_ char *all =
@@ -147,7 +151,8 @@ static int check_removed_keys(struct changeset *c, const struct pin *now)
         strbuf_cstr(&names), word);
 }
 
-/* After a restore, the hosts know more than the history does. */
+/* Finds the keys that may sign this version: those of the directory that the hosts know. After a
+ * restore, the hosts may know more than the history does, so any key is allowed. */
 static int choose_keys(struct changeset *c, const struct pin *now)
 {
     const bool replaces_keys = c->options->overwrites || asks_no_host(c->options);
@@ -172,7 +177,8 @@ static int choose_keys(struct changeset *c, const struct pin *now)
     return 0;
 }
 
-/* A word before a key, such as "revoked", is only its name. */
+/* Warns if a key has a new name. A user may write "revoked" before a key to remove it, but that
+ * word only becomes its name. */
 static void warn_of_new_names(struct changeset *c)
 {
     const struct pairs after = c->signing.trust.signers;
@@ -249,7 +255,8 @@ static void ask_about_keys(struct changeset *c)
     }
 }
 
-/* Copied files are often binary, or hold private keys, so a warning must do for them. */
+/* Returns whether a signer must be able to read this difference in full. Copied files are often
+ * binary, or hold private keys, so they only get a warning. */
 static bool must_be_read(const struct difference *d)
 {
     const char *path = (const char *)d->k.key.data;

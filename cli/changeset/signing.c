@@ -16,7 +16,8 @@ static bool lists_hosts(const struct site *site)
     return false;
 }
 
-/* A silent host stays in the list: its record outlives its agent. */
+/* Lists the hosts of each group for groupHosts. A silent host stays in the list, since its
+ * record outlives its agent. */
 static void list_hosts(const struct snapshot *s, struct tree *ret_roster)
 {
     snapshot_for_each_host (h, s) {
@@ -44,8 +45,9 @@ static void derive(struct changeset *c)
 
 /* ---- lists ---- */
 
-/* A deployer cannot make a group. But the store must not drop a signed secret by hiding its group.
- */
+/* Returns whether the group exists. A deployer cannot make a group, so a secret must not add
+ * one. A group of the verified version counts too, or the store could drop a signed secret by
+ * hiding its group. */
 static bool is_known_group(const struct changeset *c, const char *name)
 {
     const struct site *base = c->signing.verified;
@@ -139,7 +141,9 @@ int signing_complete_site(struct changeset *c)
 
 /* ---- what the signer must read ---- */
 
-/* A first signature has no verified version to compare with. */
+/* Returns whether the signature would cover more than the usual diff shows, because the current
+ * version is not trusted. The very first signature needs no further diff, unless a pinned host
+ * refuses the site. */
 static bool has_unverified_parts(const struct changeset *c)
 {
     const struct signing *s = &c->signing;
@@ -158,8 +162,9 @@ static bool has_unverified_parts(const struct changeset *c)
     return s->verified != NULL || s->pinned.keys.n > 0;
 }
 
-/* The store can forge a value and mark it. So its marks count only in output which may reach a
- * log, and hide nothing from a person who is asked. */
+/* Chooses the secret prefixes that hide values in the signer's diff. The store could forge a
+ * value and mark it as secret. So its marks hide nothing from a person who is asked, and count
+ * only in output that may reach a log. */
 static void choose_marks(struct changeset *c, struct strbuf *ret)
 {
     const struct site *site = c->signing.verified != NULL ? c->signing.verified : &c->site;

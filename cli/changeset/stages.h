@@ -1,6 +1,8 @@
-/* The stages of changeset.c, and what they share. A function `…_need` adds to c->needs, and is
- * called until it adds nothing. Then its stage decides, and returns 0, -EINVAL or a positive code
- * for a refusal. */
+/* The stages that changeset.c runs in order, and the helpers that they share. A stage cannot
+ * read the store, so it has two functions. `…_need` adds the missing reads to c->needs, and is
+ * called until it adds nothing. The second function then decides. It returns 0, or -EINVAL or a
+ * positive code with the cause in c->refusal. For example, values_need asks for each key of the
+ * old and the new site, and values_compare then finds the writes. */
 #ifndef DECREE_CLI_STAGES_H
 #define DECREE_CLI_STAGES_H
 
@@ -12,12 +14,12 @@
 /* ---- notices.c ---- */
 
 _printf_(2, 3) void notice_news(struct changeset *c, const char *format, ...);
-/* The text may have several lines, or none. */
+/* Adds a warning for the user. The text may have several lines; an empty text adds nothing. */
 _printf_(2, 3) void notice_warning(struct changeset *c, const char *format, ...);
 
 #define refuse(c, ...) err_set(&(c)->refusal, CHANGESET_REFUSED, __VA_ARGS__)
 
-/* Copies the key. The result is valid until the next call. */
+/* Adds a row to c->values, with a copy of the key. The result is valid until the next call. */
 struct value_change *note_value(struct changeset *c, enum value_action action, struct key_change k);
 
 static inline bool is_secret(const struct changeset *c, struct bytes key)
@@ -31,13 +33,13 @@ static inline bool signs_secret(const struct changeset *c, struct bytes key)
     return c->signing.is_on && !site_is_unsigned_key(&c->site, key);
 }
 
-/* Each name gets another salt, and no salt reveals the seed. */
+/* Returns the salt for this name. Each name gets another salt, and no salt reveals the seed. */
 static inline struct digest new_salt(const struct changeset *c, struct bytes name)
 {
     return value_list_salt(digest_bytes(&c->seed), name);
 }
 
-/* A person will answer the questions. */
+/* Returns whether a person at the terminal will answer the questions. */
 static inline bool asks_person(const struct changeset *c)
 {
     return c->can_ask && !c->options->has_consent && !c->options->is_dry_run;
@@ -57,15 +59,19 @@ static inline const struct site *way_back_target(const struct changeset *c)
 
 /* Whether --only keeps any later version. */
 bool way_back_is_partial(const struct changeset *c);
-/* The writer of this value of the store; NULL for a put, or if `now` is NULL. */
+/* Returns the version that has written this value of the store. Returns NULL for a put, or if
+ * `now` is NULL. */
 const struct version_record *way_back_writer(
     const struct changeset *c, const struct tree_entry *now);
 bool way_back_undoes(const struct changeset *c, const struct version_record *v);
-/* A merge stops for the cause in `refusal`. */
+/* Rejects a rollback with --only, for the cause that `refusal` has, and adds advice. Returns
+ * CHANGESET_REFUSED. */
 int way_back_refuse_merge(struct changeset *c);
-/* A merge cannot undo the change of this secret. */
+/* Rejects a rollback with --only, since a later version has changed this secret again. Returns
+ * CHANGESET_REFUSED. */
 int way_back_refuse_secret(struct changeset *c, struct bytes key);
-/* Makes `now` without the change from `before` to `after`, entry by entry. */
+/* Fills *ret with `now`, but with each entry that differs between `before` and `after` as it is
+ * in `before`. */
 void tree_undo(
     const struct tree *before, const struct tree *after, const struct tree *now, struct tree *ret);
 
@@ -80,7 +86,8 @@ void tree_undo(
 void target_need(struct changeset *c);
 /* For an apply: keeps the services that have left the directory, and adds a stop for each. */
 int target_keep_services(struct changeset *c);
-/* For a rollback: a secret may have been marked since its target. */
+/* For a rollback: narrows the inferred keys of the target, since a prefix may have become secret
+ * after it. */
 int target_narrow_keys(struct changeset *c);
 int target_announce(struct changeset *c);
 
@@ -110,15 +117,15 @@ struct states;
 void replaced_need(struct changeset *c, struct bytes key);
 /* After the decision on this key: adds its present value to `replaced`, if a rollback needs it. */
 void replaced_note(struct changeset *c, const struct states *s, bool is_written);
-/* The rest is for a rollback. The first undone version with a kept value from before its own
- * write of this key; or NULL. */
+/* The remaining functions serve a rollback. This one returns the oldest undone version that has
+ * written the key and has kept its previous value, or NULL. */
 const struct version_record *replaced_first_writer(const struct changeset *c, struct bytes key);
 /* Whether the last undone write of this key has deleted a value of the site. */
 bool replaced_is_deleted(const struct changeset *c, struct bytes key);
 /* The undone version with the key's value at the end of the target; or NULL. */
 const struct version_record *replaced_source(const struct changeset *c, struct bytes key);
-/* That value. PAST_UNREAD: there is none. PAST_GONE: only the store's history may have the target's
- * secret. */
+/* Returns the value that the key had at the end of the target. PAST_UNREAD means that no version
+ * has kept it. PAST_GONE means that only the store's history may have the target's secret. */
 struct past_value replaced_find(const struct changeset *c, struct bytes key);
 
 /* ---- restore_puts.c ---- */
@@ -126,7 +133,8 @@ struct past_value replaced_find(const struct changeset *c, struct bytes key);
 void puts_need(struct changeset *c);
 /* Fills `back.puts`. */
 int puts_restore(struct changeset *c);
-/* Completes the states of a key for a rollback. */
+/* Decides whether a rollback may write this key, whether it is in conflict, and whether it gets
+ * a kept put. */
 void puts_judge(const struct changeset *c, struct states *s);
 
 /* ---- restore_secrets.c ---- */
@@ -137,7 +145,8 @@ int restore_secrets(struct changeset *c);
 
 /* ---- doubts.c ---- */
 
-/* After the comparison. */
+/* Adds notices if a rollback does more or less than the user may expect. It runs after the
+ * comparison. */
 void doubts_find(struct changeset *c);
 
 /* ---- unknown_hosts.c ---- */
@@ -160,8 +169,9 @@ int stale_checkout_find(struct changeset *c);
 void placeholders_find_hidden(struct changeset *c);
 /* Adds a stop if this write puts a value of the site in the place of a supplied secret. */
 void placeholders_check_write(struct changeset *c, struct key_change k);
-/* Whether this key has left the site's files, and hides a supplied secret. It is deleted then. Any
- * other secret stays when it leaves them, since an export of the site has no secrets. */
+/* Returns whether this key has left the site's files and hides a supplied secret, so that it
+ * must be deleted. Any other secret stays when it leaves them, since an export of the site has
+ * no secrets. */
 bool placeholder_has_left(const struct changeset *c, struct bytes key);
 
 /* ---- given_up_files.c ---- */
@@ -198,7 +208,8 @@ int etcd_limits_check(struct changeset *c);
 
 /* ---- old_agents.c ---- */
 
-/* Refuses an apply while a concerned host runs an agent from before the previous release. */
+/* Rejects an apply while a concerned host runs an agent that is too old for this command. A
+ * rollback only gets a warning. */
 int old_agents_check(struct changeset *c);
 
 #endif

@@ -1,5 +1,5 @@
-/* A yes at a terminal does what the flag would do, but only for the shown causes. No
- * yes lifts a leak, since a line in the site ends it, and nothing takes it back. */
+/* A yes at a terminal does what the flag would do, but only for the shown causes. A leak of a
+ * secret has no question: one line in the site prevents it, and nothing can undo it. */
 #include "stages.h"
 
 const char *const stop_kind_names[STOP_KINDS] = {"public secret", "secret in unit", "placeholder",
@@ -39,13 +39,15 @@ const char *stop_question(enum stop_kind kind)
     return questions[kind];
 }
 
-/* With --prune and with --repair, the change has no such cause in the first place. */
+/* Returns whether --overwrite lifts this cause. --prune and --repair need no rule here, since
+ * with them the cause never arises. */
 static bool is_chosen_by_flag(const struct changeset *c, enum stop_kind kind)
 {
     return (kind == STOP_STALE_CHECKOUT || kind == STOP_OLD_SECRET) && c->options->overwrites;
 }
 
-/* Only the directory counts, so a commit can change these options. */
+/* Returns whether site.conf allows this cause. The new site counts, and not the live version, so
+ * a commit can change these options. */
 static bool is_allowed_by_site(const struct changeset *c, enum stop_kind kind)
 {
     if (kind == STOP_STALE_CHECKOUT) {

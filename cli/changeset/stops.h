@@ -10,7 +10,7 @@
 
 struct changeset;
 
-/* In the order of the message and of the questions. */
+/* The causes of a stop, in the order in which they are printed and asked about. */
 enum stop_kind {
     STOP_PUBLIC_SECRET,
     STOP_SECRET_IN_UNIT,
@@ -19,7 +19,7 @@ enum stop_kind {
     STOP_SKIPPED_TIME,  /* daylight saving skips the time of a new job */
     STOP_STALE_CHECKOUT,
     STOP_LEFT_SERVICE,
-    STOP_RETURN, /* of a change undone by a rollback */
+    STOP_RETURN, /* the version brings back a change that a rollback has undone */
     STOP_OLD_SECRET,
     STOP_LOST_EDIT,
     STOP_KINDS
@@ -29,7 +29,7 @@ extern const char *const stop_kind_names[STOP_KINDS];
 /* Both texts are single lines without a full stop, and may have any bytes of the user. */
 struct stop {
     enum stop_kind kind;
-    const char *cause;  /* with its place */
+    const char *cause;  /* what is wrong, and where */
     const char *remedy; /* the harmless way first, and then the way to go on */
     bool is_old; /* the live version has this fault too, and the new version keeps it as is */
 };
@@ -43,13 +43,17 @@ enum stop_effect {
 
 /* Copies the texts into the change set. */
 void stops_add(struct changeset *c, struct stop s);
-/* hosts: their names, for people. */
+/* Adds a hazard that hosts have reported. `hosts` has their names, for the message. */
 void stops_add_hazard(struct changeset *c, const struct hazard *h, const char *hosts);
 
+/* Returns what this cause does. --overwrite lifts a stale checkout and an old secret. An old
+ * fault, a cause that site.conf allows, and any cause in a rollback are only named. A cause with
+ * a question is asked about if a person is there and the command writes. All else stops the
+ * apply. */
 enum stop_effect stop_effect(const struct changeset *c, const struct stop *s);
 /* The question at a terminal, without its question mark; NULL if no yes lifts such a stop. */
 const char *stop_question(enum stop_kind kind);
-/* The further keys replaced or deleted by the flag for this kind of stop. */
+/* Returns the further keys that the flag which lifts this kind of stop would replace or delete. */
 struct texts stop_side_effects(const struct changeset *c, enum stop_kind kind, struct arena *a);
 
 #endif

@@ -66,8 +66,9 @@ static struct sealed read_sealed(const struct changeset *c, const struct site *v
     return sealed_read(version, new_salt(c, BYTES_LITERAL(SITE_SEALED_FILE)));
 }
 
-/* The secrets that the new version may keep. A marked value of the site stays too when it leaves,
- * but the marks in the store do not count. */
+/* Returns the secrets of this version that the new version may keep. These include the site's
+ * own values under a secret prefix, since they stay when they leave the directory. Only the
+ * prefixes of the two sites count, and not those in the store. */
 static struct sealed secrets_of(const struct changeset *c, const struct site *version)
 {
     struct sealed sealed = read_sealed(c, version);
@@ -104,7 +105,8 @@ static bool has_sealed_secrets(const struct changeset *c, const struct site *ver
     return true;
 }
 
-/* Fills `verified`. Returns its record, or NULL. */
+/* Finds the newest version that a present signer has signed, checks its files against the
+ * statement, and sets `verified`. Returns its record, or NULL. */
 static const struct version_record *find_verified(struct changeset *c, struct statement *ret)
 {
     struct signing *s = &c->signing;
@@ -313,7 +315,8 @@ static int check_target(struct changeset *c, const struct statement *target)
     return trust_accepts(*t, target) ? 0 : take_former_version(c, target);
 }
 
-/* The hosts judge the key of a rollback, so the store's word is enough to try a key. */
+/* Adds these signers to the keys that may sign the rollback. They may rest on the store's word,
+ * since the hosts judge the key themselves. */
 static void allow_keys(struct changeset *c, struct pairs signers)
 {
     for (size_t i = 0; i < signers.keys.n; i++) {
@@ -343,7 +346,8 @@ static void take_target(struct changeset *c, const struct statement *target)
 
 /* ---- a merge, and version 0 ---- */
 
-/* No stored version has this site. */
+/* Returns whether the command makes the site of this rollback itself, so that no stored version
+ * has it. */
 static bool is_derived(const struct changeset *c)
 {
     return c->policy.merges || c->back.target->number == 0;

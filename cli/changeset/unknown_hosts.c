@@ -1,5 +1,6 @@
-/* A misspelt name in GROUP/hosts/ or in only_on gives the real host the shared files. But a team
- * also adopts a server before it joins the group, so this is only news. */
+/* Tells the user about names in GROUP/hosts/ or in only_on that belong to no host of the group.
+ * After a typing error, the real host would get the shared files. But a team may also adopt a
+ * server before it joins the group, so this is a notice and no error. */
 #include "services_config.h"
 #include "stages.h"
 

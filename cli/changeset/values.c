@@ -29,8 +29,9 @@ static void add_write(struct changeset *c, struct key_change k)
         k.after != NULL ? *k.after : (struct tree_entry){.key = k.key, .is_deleted = true});
 }
 
-/* The last version counts even if its signer leaves now. If the store has forged that version, the
- * directory only wins more often. */
+/* Returns whether the hosts ignore puts of this key, so that the new version may overwrite them.
+ * The last version counts even if its signer leaves now. If the store has forged that version,
+ * the directory only wins more often. */
 static bool was_signed(const struct changeset *c, struct bytes key)
 {
     if (c->signing.is_on && c->store->is_signed && site_signs_key(&c->store->last, key)) {
@@ -42,7 +43,9 @@ static bool was_signed(const struct changeset *c, struct bytes key)
     return c->signing.base != NULL && site_signs_key(c->signing.base, key);
 }
 
-/* Somebody has put a newer certificate since, and --secrets still has the expired certificate. */
+/* Returns whether --secrets has the same value as last time. If the store differs, somebody has
+ * renewed the secret, such as a certificate, and --overwrite must not bring the expired one
+ * back. */
 static bool is_renewed_secret(const struct changeset *c, struct states s)
 {
     return !s.has_new_value && tree_find(&c->secrets.supplied.values, s.k.key) != NULL;
@@ -79,8 +82,8 @@ static bool decide(struct changeset *c, struct states s)
     return false;
 }
 
-/* The hosts of a group rest on the store's word, so a signer sees each difference from the last
- * signed list. */
+/* Notes a change in the list of a group's hosts. The list rests on the store's word, so a signer
+ * sees each difference from the last signed list. */
 static void compare_roster(struct changeset *c, struct key_change k)
 {
     const struct site *trusted =
@@ -131,7 +134,7 @@ static struct states states_of(struct changeset *c, struct bytes key)
         s.has_new_value = secret_record_is_new(c, recorded, s.k);
     } else if (wanted != NULL) {
         s.has_new_value = !same_value(last, wanted);
-    } else { /* a kept key would become a field of another item */
+    } else { /* a key left in a replaced list would become a field of another item */
         s.has_new_value = secrets_replace_list(c, key);
     }
     s.is_conflict = s.has_new_value;
@@ -141,7 +144,8 @@ static struct states states_of(struct changeset *c, struct bytes key)
     return s;
 }
 
-/* A rollback may also bring back a secret after its deletion, or in place of a default. */
+/* Returns whether this write may put an older value in the place of a secret. In a rollback,
+ * that includes a secret that was deleted, or that has given way to a default. */
 static bool may_be_older_secret(const struct changeset *c, struct key_change k)
 {
     if (k.after == NULL || !is_secret(c, k.key)) {
@@ -153,7 +157,8 @@ static bool may_be_older_secret(const struct changeset *c, struct key_change k)
     return k.before != NULL && !site_is_default(tree_find(&c->store->last.values, k.key));
 }
 
-/* The same bytes mean something else with quotes around them. */
+/* Notes a secret whose bytes stay while its type changes, such as "true" and true. Templates see
+ * a difference. */
 static void find_new_type(struct changeset *c, struct key_change k)
 {
     const bool was_boolean = shapes_find(&c->store->last.secrets.shapes, k.key).kind == SHAPE_BOOL;
@@ -191,7 +196,8 @@ static bool is_left_alone(const struct changeset *c, struct bytes key)
         tree_find(&c->secrets.skipped, key) != NULL;
 }
 
-/* At most: each group gets the statement, and perhaps the same as an entry of its history. */
+/* Returns an upper bound for the bytes of all signed statements in the version's txn. Each group
+ * gets a copy of the statement, and a second copy for its history if the signature is renewed. */
 static size_t statement_bytes(const struct changeset *c)
 {
     enum { LINE_BYTES_MAX = 140, SIGNATURE_BYTES_MAX = 6 * 1024 };

@@ -154,7 +154,8 @@ void way_back_need(struct changeset *c)
 
 /* ---- the site ---- */
 
-/* next: the site of the newest undone version. */
+/* Loads the site of the target. For version 0, it takes site.conf and the signers from `next`,
+ * the site of the newest undone version. */
 static int load_target(struct changeset *c, const struct site *next, struct site *ret)
 {
     if (c->back.target->number != 0) {

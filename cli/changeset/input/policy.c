@@ -40,7 +40,8 @@ struct policy policy_of(const struct apply_options *options)
     if (options->writes_first) {
         p.has_turns = p.has_waves = false;
     }
-    /* Nobody has asked for these rollbacks in an emergency. */
+    /* The automatic rollback and the acceptance of a restored store are no emergency, so they
+     * wait for a running apply. */
     if (options->own_version != 0 || options->accepts_store) {
         p.overtakes = false;
     }

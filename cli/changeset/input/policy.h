@@ -1,4 +1,7 @@
-/* How the commands that go through the hosts differ. No other code asks which command runs. */
+/* An apply, a plan, a rollback and a restart share their code, and this table is all that tells
+ * them apart. Code asks for a rule, and never which command runs. The column "forced" is
+ * `rollback --write-first`, and "only" is `rollback --only`. For example, a freeze stops an
+ * apply and no rollback, since heeds_freeze is 1 only for an apply and a plan. */
 #ifndef DECREE_CLI_POLICY_H
 #define DECREE_CLI_POLICY_H
 
@@ -44,7 +47,8 @@ struct policy {
 #undef X
 };
 
-/* The column of the command, narrowed by --dry-run and --write-first. */
+/* Returns the column of the command. --dry-run switches writes, has_turns and overtakes off, and
+ * --write-first switches has_turns and has_waves off. */
 struct policy policy_of(const struct apply_options *options);
 
 #endif

@@ -1,5 +1,7 @@
-/* The build puts this header before each source of this directory. The directories with rpc.h and
- * with the helpers for output are not on their path, and these names complete that wall. */
+/* The change set must do no I/O, so that tests can run it on a snapshot alone. The build
+ * includes this header before each of its sources, and so makes a call such as printf fail to
+ * compile. The directories with rpc.h and with the helpers for output are not on the include
+ * path either. */
 #ifndef DECREE_CLI_PURE_H
 #define DECREE_CLI_PURE_H
 

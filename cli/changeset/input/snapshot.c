@@ -114,13 +114,13 @@ const struct tree_entry *snapshot_value(const struct snapshot *s, struct bytes k
     return tree_find(&s->keys.values, key);
 }
 
-/* The caller's. */
+/* Returns the name of this key and revision in `keys.past`. The caller frees it. */
 static char *name_in_past(struct bytes key, int64_t revision)
 {
     return xasprintf("%" PRId64 " %.*s", revision, (int)key.len, (const char *)key.data);
 }
 
-/* The entry has the state in the place of a revision. */
+/* An entry of a tree has no member for the state, so its `revision` holds the state. */
 void snapshot_add_past_value(
     struct snapshot *s, struct bytes key, int64_t revision, struct past_value past)
 {

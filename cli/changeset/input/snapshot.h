@@ -1,7 +1,10 @@
 /* The change set decides what an apply changes, and calls no store. Its input is the site, the
  * user's flags (apply_options.h), the kind of command (policy.h), and this snapshot: the store as
  * the command has read it. cli/snapshot/ fills it. The first part is always there. The second part
- * grows whenever a decision names keys that it lacks (needs.h). */
+ * grows whenever a decision names keys that it lacks (needs.h).
+ *
+ * For example, the list of versions is always there, while the value of /web/port is there only
+ * after need_value has asked for it. To ask for a value that was never read fails an assertion. */
 #ifndef DECREE_CLI_SNAPSHOT_H
 #define DECREE_CLI_SNAPSHOT_H
 
@@ -9,7 +12,7 @@
 #include "site_serial.h"
 #include "version_lookup.h"
 
-/* Of the role of a group. */
+/* A range of keys that the role of a group may read or write. */
 struct permission {
     struct bytes key, range_end;
     bool reads, writes;
@@ -23,7 +26,7 @@ struct group_state {
     json_t *current;    /* owned: its SITE_CURRENT; NULL if the current version lacks the group */
     int64_t changed_at; /* the revision of its last version */
     bool is_outdated;   /* the store has gone back, and its hosts may have a newer site */
-    bool is_marked;     /* it has SITE_RESTORED */
+    bool is_marked; /* the group has the key SITE_RESTORED, which a restore of the store leaves */
     bool has_role;
     const struct permission *permissions;
     size_t n_permissions;
@@ -32,49 +35,51 @@ struct group_state {
 struct membership {
     const char *host;
     struct texts groups;
-    struct texts stored_groups; /* also the groups that wait for `decree pin` on the host */
+    /* These also include the groups that wait for `decree pin` on the host. */
+    struct texts stored_groups;
 };
 
 enum version_fact {
     VERSION_FILES,
     VERSION_REPLACED,
-    VERSION_ORDER,   /* of its commit and the user's checkout */
-    VERSION_PULLED,  /* whether this checkout has its commit */
-    VERSION_SIGNERS, /* whether that checkout has changed the signers since */
+    VERSION_ORDER,   /* whether its commit is newer than the user's checkout */
+    VERSION_PULLED,  /* whether the user's checkout has its commit */
+    VERSION_SIGNERS, /* whether the user's checkout has changed the signers since that commit */
     VERSION_FACTS
 };
 
 struct kept_version {
     bool knows[VERSION_FACTS];
     struct tree files;
-    struct err problem;   /* why the files cannot be read */
-    struct tree replaced; /* sorted; a value is empty if no member has opened it */
+    struct err problem; /* why the files cannot be read */
+    /* The values that it has replaced, sorted; a value is empty if no member has decrypted it. */
+    struct tree replaced;
     bool is_newer_than_checkout;
     bool is_missing_from_checkout;
     bool checkout_leaves_signers;
 };
 
-/* All sorted. */
+/* The answers to the needs for keys. Each tree is sorted. */
 struct snapshot_keys {
-    struct tree values;       /* of the keys that were read and exist */
-    struct tree read, denied; /* only keys */
-    struct tree past;         /* snapshot_past_value */
+    struct tree values;       /* the keys that were read and exist, with their values */
+    struct tree read, denied; /* the keys that were read, and those that were denied; no values */
+    struct tree past;         /* values at earlier revisions; see snapshot_past_value */
     struct tree permissions;  /* is_skipped: the user may not read the key */
 };
 
 /* Where hosts and groups differ from the store. */
 struct snapshot_reach {
     struct texts failed;       /* these hosts still have the files of an earlier version */
-    struct texts unpinned;     /* groups of these hosts wait for `decree pin` */
-    struct site_serial serial; /* the newest in the store */
-    int64_t held_serial;       /* the newest on the hosts that are ahead of the store */
+    struct texts unpinned;     /* these hosts have new groups that wait for `decree pin` */
+    struct site_serial serial; /* the highest serial in the store */
+    int64_t held_serial;       /* the highest serial on the hosts that are ahead of the store */
     bool has_gone_back;        /* some group is outdated */
 };
 
 /* All owned. Begin with snapshot_init. */
 struct snapshot {
-    const char *cluster; /* its name, or "" */
-    const char *user;    /* of the command; "" if the member does not tell */
+    const char *cluster; /* the name of the cluster, or "" */
+    const char *user;    /* the user of the command; "" if the member does not tell */
     struct bytes marks, freeze;
     int64_t time_ms; /* by the clock of the command, after it has read the statements */
     bool is_on_etcd;
@@ -82,9 +87,9 @@ struct snapshot {
 
     struct versions versions;
     struct kept_version *kept;         /* one for each of `versions` */
-    const struct version_record *head; /* before the first version, it is all zero */
-    struct site last;                  /* of the head */
-    struct versions unwritten;         /* the newest first */
+    const struct version_record *head; /* the current version; all zero before the first version */
+    struct site last;                  /* the site of the current version */
+    struct versions unwritten;         /* the applies that have written nothing, the newest first */
 
     struct group_state *groups; /* sorted by name, as are the hosts */
     size_t n_groups;
@@ -94,9 +99,9 @@ struct snapshot {
     struct snapshot_reach reach;
     bool is_signed;           /* some group has SITE_SIGNED */
     struct tree listed;       /* without values: the keys of groups, and the parts of versions */
-    struct tree group_values; /* of the small keys among them */
+    struct tree group_values; /* the values of the small keys in `listed` */
     bool has_roles;
-    uint64_t auth_revision; /* of the roles; 0: unknown */
+    uint64_t auth_revision; /* the revision at which the roles were read; 0 if it is unknown */
 
     struct snapshot_keys keys;
     struct arena memory;
@@ -115,11 +120,11 @@ void snapshot_deinit(struct snapshot *s);
 
 /* ---- groups and hosts ---- */
 
-/* An unknown group has a state of zeros. */
+/* Returns the state of the group. For an unknown group, all its members are zero. */
 const struct group_state *snapshot_group(const struct snapshot *s, const char *name);
-/* NULL for an unknown host. */
+/* Returns the groups of the host, or NULL for an unknown host. */
 const struct membership *snapshot_host(const struct snapshot *s, struct bytes name);
-/* Empty for an unknown host. */
+/* Returns the names of the host's groups; the list is empty for an unknown host. */
 struct texts snapshot_groups_of(const struct snapshot *s, const char *host);
 /* The revision of the last version for any of these groups; 0: none. */
 int64_t snapshot_changed_at(const struct snapshot *s, struct texts groups);
@@ -128,7 +133,7 @@ bool snapshot_has_failed_hosts(const struct snapshot *s);
 
 /* ---- the answers to needs ---- */
 
-/* NULL if the key is absent. */
+/* Returns the entry of a key that was read, or NULL if the store has no such key. */
 const struct tree_entry *snapshot_value(const struct snapshot *s, struct bytes key);
 
 struct past_value {
@@ -140,24 +145,25 @@ struct past_value snapshot_past_value(const struct snapshot *s, struct bytes key
 bool snapshot_may_read(const struct snapshot *s, const char *key);
 const struct kept_version *snapshot_version(
     const struct snapshot *s, const struct version_record *record);
-/* Parses the files of a version. The error names the version. */
+/* Parses the files of a version into *ret. Returns 0, or an error that names the version. */
 int snapshot_load_site(const struct snapshot *s, const struct version_record *record,
     struct site *ret, struct err *reterr);
 
 /* ---- filling it, in this order (snapshot_build.c) ---- */
 
-/* keys: the log of versions, their outcomes, the memberships, the marks and the freeze. `listed`
- * must be complete. */
+/* Takes the log of versions, their outcomes, the groups of the hosts, the secret prefixes and
+ * the freeze from `keys`. `listed` must be complete. */
 void snapshot_take_site_keys(struct snapshot *s, const struct tree *keys);
-/* Adds the keys for `group_values`, and sorts. */
+/* Adds the keys that must be read for `group_values` to *ret, and sorts it. */
 void snapshot_choose_group_keys(const struct snapshot *s, struct tree *ret);
-/* Once `group_values` and `fleet` are complete. roles: the groups that have a role; NULL if the
- * user may not list them. Also settles the outcome of the current version. */
+/* Completes the groups, and settles the outcome of the current version. Call it once
+ * `group_values` and `fleet` are complete. `roles` lists the groups that have a role, or is NULL
+ * if the user may not list them. */
 void snapshot_take_groups(struct snapshot *s, const struct texts *roles);
-/* Leaves `keys.past` unsorted. */
+/* Adds the value that a key had at a revision. The caller sorts `keys.past` afterwards. */
 void snapshot_add_past_value(
     struct snapshot *s, struct bytes key, int64_t revision, struct past_value past);
-/* A host that has joined meanwhile. */
+/* Adds a host, such as one that has joined during the apply. */
 void snapshot_add_host(struct snapshot *s, const char *name, struct texts groups);
 
 #endif

@@ -8,7 +8,7 @@
 #include "snapshot.h"
 #include "version_proof.h"
 
-/* The prefix ends with a slash. */
+/* Returns the entries below the prefix, which ends with a slash. */
 static struct tree_span below(const struct tree *t, const char *prefix)
 {
     return tree_below(t, bytes_make(prefix, strlen(prefix) - 1));
@@ -170,8 +170,9 @@ static void settle_head(struct snapshot *s)
     all[0].outcome = outcome_settle(&tally, noted);
 }
 
-/* A pinned host hears nothing of a further group, so the apply must not wait for it there. The
- * host may not have reported that group yet. */
+/* A pinned host ignores a further group until `decree pin`, so the apply must not wait for it in
+ * that group. This compares the groups itself, since the host may not have reported the new
+ * group yet. */
 static void heed_pin(struct snapshot *s, const struct host_head *host)
 {
     const struct membership *h = snapshot_host(s, bytes_str(host->name));
@@ -189,7 +190,8 @@ static void heed_pin(struct snapshot *s, const struct host_head *host)
 
 /* ---- a store that has gone back ---- */
 
-/* Commands before 0.5.0 leave the mark of a restore behind. */
+/* Reads the group's serial and the mark of a restore. The mark counts only if no version has
+ * touched the group since, because older commands do not delete it. */
 static void take_marks(struct snapshot *s, struct group_state *g)
 {
     const struct tree_entry *stored = find_key(s, g->name, SITE_SERIAL);
@@ -206,7 +208,8 @@ static void take_marks(struct snapshot *s, struct group_state *g)
     s->is_signed |= find_key(s, g->name, SITE_SIGNED) != NULL;
 }
 
-/* The record of a silent or slow host may be older than the version that releases the host. */
+/* Returns whether the host holds a newer site than the store. Its record counts only if the host
+ * has read the last version of one of its groups, since that version may have released it. */
 static bool is_ahead(const struct snapshot *s, const struct host_head *host, struct texts groups)
 {
     for (size_t i = 0; i < groups.n && host->held_serial != 0; i++) {

@@ -79,7 +79,8 @@ bool placeholder_has_left(const struct changeset *c, struct bytes key)
     if (!c->policy.reads_directory || site_find_given(&c->site, key) != NULL) {
         return false;
     }
-    /* It has left earlier. If it hid the secret even then, it may be a real secret of its hosts. */
+    /* The key has left the files in an earlier version. If it hid the secret even then, it may
+     * be a real secret of its hosts, and stays. */
     if (recorded != NULL) {
         return recorded->is_skipped && hides_supplied && !hides_stored;
     }

@@ -23,8 +23,9 @@ static bool heeds_checkout(const struct changeset *c)
     return c->store->head->number != 0 && c->record.checkout.commit[0] != '\0';
 }
 
-/* Stops at a version not yet compared with the checkout. If the checkout
- * lacks all kept versions, the oldest version has to serve, unless it is the very first. */
+/* Returns the newest version whose commit the checkout has, or that is not yet compared with it.
+ * If the checkout lacks all kept versions, the oldest one is the base. If that is version 1, the
+ * base is the empty site. */
 static const struct version_record *find_base(const struct changeset *c)
 {
     const struct versions *all = &c->store->versions;
