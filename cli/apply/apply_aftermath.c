@@ -10,7 +10,7 @@
 
 enum aftermath {
     AFTERMATH_WORKS,
-    AFTERMATH_FAILED_BEFORE, /* so its previous files prove nothing */
+    AFTERMATH_FAILED_BEFORE, /* it was failing before the apply, so its rollback proves nothing */
     AFTERMATH_DOWN,
     AFTERMATH_UNKNOWN, /* it has not answered since its rollback began */
     AFTERMATHS
@@ -61,7 +61,8 @@ static void describe(struct apply *a, enum aftermath aftermath, const struct exp
     }
 }
 
-/* By the records from the start of the apply. */
+/* Counts the running hosts that had read the live version when the apply began, without those in
+ * `doubtful`. */
 static size_t count_on_live_version(const struct apply *a, const json_t *doubtful)
 {
     size_t n = 0;

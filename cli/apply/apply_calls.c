@@ -6,7 +6,8 @@
 #include "values_txn.h"
 
 enum {
-    TXN_HOSTS_MAX = 100, /* in a plain txn. A withdrawal has a guard, which cannot be nested */
+    /* The limit of a plain txn, which withdrawals need, since their guards cannot be nested. */
+    TXN_HOSTS_MAX = 100,
     NESTED_HOSTS_MAX = 1000,
     TXN_BYTES_MAX = 512 * 1024,
 };
@@ -64,7 +65,8 @@ static void add_withdrawal(struct apply_calls *c, struct calls_txn *txn, const s
 
 /* ---- transactions ---- */
 
-/* guards: only for calls that bring files. A lost link fails these, since a host may refuse the
+/* Writes or deletes the calls, in as many txns as they need. `guards` is NULL unless the calls
+ * bring files. Such calls are not repeated after a lost link, since a host may have refused the
  * version meanwhile. */
 static int send_all(struct apply_calls *c, struct host_list hosts, bool withdraws, json_t *guards,
     bool *ret_is_done)

@@ -1,24 +1,29 @@
-/* Writes the calls of an apply into the store (plan_keys.h). Functions have the outcomes of the
- * steps in apply_state.h, and may be repeated. */
+/* The coordinator decides which hosts to call, and these functions write its calls into the
+ * store (plan_keys.h). For example, a wave of 50 hosts becomes one txn with 50 keys, which
+ * succeeds only while the plan is open. Each function returns what the steps in apply_state.h
+ * return, and may be repeated. */
 #ifndef DECREE_CLI_APPLY_CALLS_H
 #define DECREE_CLI_APPLY_CALLS_H
 
 #include "apply_state.h"
 #include "seal.h"
 
-/* Begin with the first member. */
+/* Set `a`, and leave the other members zero. */
 struct apply_calls {
     struct apply *a;
-    struct seal_keys keys; /* the hosts seal their output with them */
-    bool is_running;       /* PLAN_OPEN says so */
+    struct seal_keys keys; /* the hosts encrypt the output of failed commands with the public key */
+    bool is_running;       /* PLAN_OPEN already says that an apply is running */
 };
 
-/* Opens the plan again if a question to the user has closed it. */
+/* Makes the keys, and opens the plan again if a question to the user has closed it. */
 int apply_calls_begin(struct apply_calls *c);
+/* Writes the calls of these hosts. Fails if the plan has ended. */
 int apply_calls_write(struct apply_calls *c, struct host_list hosts);
-/* For calls that bring files. Fails as apply_check_incident. */
+/* Like apply_calls_write, for calls that bring files. It also fails after a freeze or a put, as
+ * apply_check_incident does. */
 int apply_calls_write_unless_incident(struct apply_calls *c, struct host_list hosts);
-/* *ret_is_done is false if one of the hosts has answered since plan.seen. */
+/* Deletes the calls of these hosts. Sets *ret_is_done to false if one of them has answered since
+ * plan.seen; the caller must then read that answer. */
 int apply_calls_withdraw(struct apply_calls *c, struct host_list hosts, bool *ret_is_done);
 
 #endif

@@ -1,10 +1,12 @@
-/* What the commands `apply`, `plan` and `rollback` share: most flags, and their start. */
+/* The commands `apply`, `plan` and `rollback` differ only in their policy, so they share most
+ * flags and their start. For example, `decree rollback` calls apply_command_run with
+ * APPLY_REVERTS. */
 #ifndef DECREE_CLI_APPLY_COMMAND_H
 #define DECREE_CLI_APPLY_COMMAND_H
 
 #include "apply_state.h"
 
-/* Returns the exit code. */
+/* Reads the flags, runs the command, and returns its exit code. */
 int apply_command_run(struct cli *cli, const struct args *args, enum apply_kind kind);
 
 #define APPLY_FLAGS                                                                                \

@@ -22,8 +22,8 @@
 
 enum {
     GUARDS_MAX = TXN_OPS_MAX - 2 * NESTED_MAX - 3,
-    INCIDENT_GUARDS_MAX = NESTED_MAX, /* they must fit beside nested calls */
-    TRIES_MAX = 20,        /* a guard of a range also fails for other keys in the range */
+    INCIDENT_GUARDS_MAX = NESTED_MAX, /* these guards must fit into a txn beside nested calls */
+    TRIES_MAX = 20,        /* a guard on a range also fails if another key in the range changes */
     ANSWER_TRIES_MAX = 10, /* a stolen host must not stop each apply by endless answers */
 };
 
@@ -38,7 +38,7 @@ struct version {
 
 /* ---- the txn ---- */
 
-/* text NULL: a deletion. */
+/* Adds a put of the text to the list, or a deletion if the text is NULL. */
 static void add_text(json_t *list, char *key_consume, const char *text)
 {
     _cleanup_free_ char *key = key_consume;
@@ -67,8 +67,9 @@ static struct bytes top_directory(struct bytes key)
     return bytes_make(key.data, bytes_find(key, BYTES_LITERAL("/"), 1));
 }
 
-/* A guard for each key. With more keys, for ranges that stay within a top directory where possible:
- * a guard needs the right to read its range. */
+/* Returns the conditions of the version's txn: the head and the written keys are unchanged. Each
+ * key gets a guard of its own if they fit. Otherwise keys share a guard on a range, which stays
+ * within a top directory where possible, since the user needs the permission to read it. */
 static json_t *guards(const struct version *v)
 {
     const struct tree_entry *e = v->writes->entries;
@@ -86,7 +87,8 @@ static json_t *guards(const struct version *v)
                 bytes_eq(top_directory(e[first].key), top_directory(e[last + 1].key)))) {
             last++;
         }
-        /* In a tree, a NUL follows each key. */
+        /* A tree keeps a NUL after each key, so len + 1 gives the end of a range that includes
+         * the last key. */
         json_array_append_new(list,
             v3_compare_mod(
                 v3_keys(e[first].key,
@@ -117,7 +119,8 @@ static json_t *transaction(const struct version *v, json_t *list_consume)
     add_text(list_consume, xasprintf(VERSIONS_LOG "%010" PRId64, number), record);
     add_text(list_consume, xasprintf(VERSIONS_LOG "%010" PRId64, number - VERSIONS_KEPT), NULL);
     add_text(list_consume, outcome_key(number - VERSIONS_KEPT), NULL);
-    add_text(list_consume, outcome_key(number), NULL); /* the log may have been deleted by hand */
+    /* A stale outcome may remain if the log was deleted by hand. */
+    add_text(list_consume, outcome_key(number), NULL);
     return json_pack("{s:o, s:o}", "compare", guards(v), "success",
         txn_nest(txn_nest(public_twins_add(list_consume))));
 }
@@ -145,7 +148,8 @@ static bool must_seal(const struct apply *a)
     return a->change.replaced.n > 0 && !a->commit.has_sealed;
 }
 
-/* An earlier release leaves the values of its dropped versions behind. */
+/* Adds the values that this version replaces, and deletes those of all versions that are no
+ * longer kept. It deletes a whole range, since older commands leave such keys behind. */
 static void add_replaced(const struct apply *a, struct tree *puts, json_t *operations)
 {
     _cleanup_free_ char *own = version_key(VERSIONS_REPLACED, apply_number(a));
@@ -189,7 +193,8 @@ static void set_written(struct apply *a, int64_t revision)
     a->result.revision = revision;
 }
 
-/* Also finds the own version, if the reply to its write was lost. */
+/* If the reply to this command's own write was lost, this also finds that version in the log,
+ * and sets result.is_written. */
 int apply_is_overtaken(struct apply *a, bool *ret)
 {
     _cleanup_versions_ struct versions now = {0};
@@ -249,7 +254,8 @@ int apply_check_incident(struct apply *a)
     return check_revisions(a, &now);
 }
 
-/* The command has heeded an older freeze at its start. */
+/* The guard on the freeze fails for any order after the current version. An older freeze needs
+ * no guard, since the command has checked it at its start. */
 json_t *apply_guard_incident(const struct apply *a)
 {
     json_t *list;
@@ -273,7 +279,8 @@ json_t *apply_guard_incident(const struct apply *a)
     return list;
 }
 
-/* The hosts take long, so the guards begin only here, at *ret_revision. */
+/* Checks that no other apply and no put has come since the comparison. The hosts take long, so
+ * the guards of the txn cover only the time after this check, whose revision is *ret_revision. */
 static int check_unchanged(struct apply *a, int64_t *ret_revision)
 {
     _cleanup_tree_ struct tree now = {0};
@@ -395,7 +402,8 @@ static json_t *plan_guards(const struct apply *a)
     return guards;
 }
 
-/* An unsigned version deletes the statement of a signed version before it. */
+/* Sends the txn of the version, with its statement. An unsigned version deletes the statement of
+ * a signed version before it. */
 static int send_version(struct apply *a, const struct version *v, json_t *further, json_t **ret)
 {
     const struct signing *s = &a->change.signing;
@@ -408,15 +416,17 @@ static int send_version(struct apply *a, const struct version *v, json_t *furthe
     for (size_t i = 0; i < all.n; i++) {
         values_txn_add(further, &all.entries[i]);
     }
-    for (size_t i = 0; i < a->change.writes.n && all.n > 0; i++) { /* their size chooses the call */
+    /* Values_txn_send chooses its call by the size of all writes. */
+    for (size_t i = 0; i < a->change.writes.n && all.n > 0; i++) {
         tree_add(&all, a->change.writes.entries[i]);
     }
     return values_txn_send(a->cli->rpc, all.n > 0 ? &all : &a->change.writes,
         transaction(v, json_incref(further)), ret, &a->error);
 }
 
-/* The steps before the write need a single round trip. After a lost reply, the order of their reads
- * matters, since the version may be written at any moment. */
+/* Starts all reads of the steps before the write, so that they take a single round trip. It does
+ * not after a lost reply: the version may then be written at any moment, so the order of the
+ * reads matters. */
 static void read_before_write(struct apply *a)
 {
     struct read_list reads = {0};
@@ -437,7 +447,8 @@ static void read_before_write(struct apply *a)
     apply_read_proposed_ahead(a);
 }
 
-/* The proposed values also end with the plan, and that has another message. */
+/* Checks that the proposed values are intact. They also vanish when the plan ends, so after a
+ * failure it checks the plan, to report the true cause. */
 static int check_proposal(struct apply *a)
 {
     const int r = apply_check_proposed(a);

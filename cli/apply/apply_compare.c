@@ -33,8 +33,9 @@ static int heed_stored_marks(struct apply *a, struct site *site)
     return a->store.marks.len > 0 ? site_infer_keys(site, a->store.marks, &a->error) : 0;
 }
 
-/* A source line may have a secret that only the store marks. Without the store, no line of values
- * is shown. */
+/* Prints the notes, warnings and errors of the site. They quote source lines, which may have a
+ * secret that only the store marks, so this reads the store first. If that fails, no line with
+ * values is shown. */
 static void tell_findings(struct apply *a, const struct site *site)
 {
     const bool has_any = site->faults.len + site->warnings.len + site->notes.len > 0;
@@ -88,8 +89,8 @@ static int read_directory(struct apply *a, struct wanted *w)
     return r;
 }
 
-/* An empty file is an error, since a decryption may have failed. But `decree del` cannot end the
- * last secret of a signed site. */
+/* Reads --secrets. An empty file is an error, since a decryption may have failed. A signed site
+ * accepts /dev/null, since `decree del` cannot remove its last secret. */
 static int read_secrets(struct apply *a, struct wanted *w)
 {
     const char *path = a->options.secrets_path;
@@ -127,7 +128,7 @@ static int read_wanted(struct apply *a)
 
 /* ---- the store ---- */
 
-/* A dry run without checks needs no permission to write. */
+/* A dry run without checks takes no lock, so that it needs no permission to write. */
 static bool needs_lock(const struct apply *a)
 {
     return !a->options.is_dry_run || !a->options.skips_checks;
@@ -141,7 +142,8 @@ static int begin_reading(struct apply *a)
     return a->first_round.is_done ? 0 : read_first_round(a);
 }
 
-/* A rollback or a restart brings no new site, so it goes to any cluster. */
+/* Checks that the store is fit, and is the cluster for which the site is meant. A rollback or a
+ * restart brings no new site, so it may go to any cluster. */
 static int check_store(struct apply *a)
 {
     const char *cluster = a->store.cluster;
@@ -149,7 +151,8 @@ static int check_store(struct apply *a)
     if (a->first_round.unfit.code != 0) {
         return err_copy(&a->error, &a->first_round.unfit);
     }
-    /* Only now, so a store that is away from the start is reported at once. */
+    /* From now on, calls wait for a lost store to return. A store that is away from the start is
+     * reported at once. */
     rpc_outlast(a->cli->rpc, APPLY_TTL_S);
     if (a->policy.reads_directory && site_check_cluster(&a->change.site, cluster, &a->error) != 0) {
         return a->error.code;
@@ -191,8 +194,8 @@ static int check_access(struct apply *a)
     return 0;
 }
 
-/* A rollback has no directory. But a site at the usual place has most pieces of large files, and
- * their digests tell which. */
+/* Returns a local site whose pieces of large files save downloads, or NULL. A rollback has no
+ * directory, but a site at the usual place has most pieces, and their digests tell which. */
 static const struct site *find_known_site(struct apply *a, struct site *nearby)
 {
     const char *cluster = a->store.cluster[0] != '\0' ? a->store.cluster : NULL;
@@ -234,7 +237,8 @@ static int read_groups(struct apply *a)
 
 /* ---- what has happened meanwhile ---- */
 
-/* The directory still has the change that was rolled back. */
+/* Fails if a rollback has come while this apply was waiting, since the directory still has the
+ * change that was rolled back. */
 static int check_rollbacks(struct apply *a)
 {
     const int64_t arrived_at = a->policy.reads_directory ? a->plan.queue.arrived_at : 0;
@@ -253,7 +257,8 @@ static int check_rollbacks(struct apply *a)
     return 0;
 }
 
-/* An automatic rollback leaves no other version than that of its own apply. */
+/* The automatic rollback undoes only the version of its own apply, so it fails if another
+ * version has come since. */
 static int check_own_version(struct apply *a)
 {
     const struct version_record *head = a->store.head;
@@ -267,7 +272,7 @@ static int check_own_version(struct apply *a)
         head->author, head->number);
 }
 
-/* A dry run may serve a pull request, which the freeze does not concern. */
+/* A freeze stops an apply, but only warns a dry run, which may be checking a pull request. */
 static int check_freeze(struct apply *a)
 {
     const int r = apply_heeds_freeze(a) ? site_freeze_judge(a->store.freeze, &a->error) : 0;

@@ -11,7 +11,7 @@
 
 enum { TESTED_KEYS_MAX = 60, CERTIFICATE_BYTES_MAX = 1024 * 1024 };
 
-/* The caller's. */
+/* Returns the user's name from the certificate as a shell word, or "USER". The caller frees it. */
 static char *user_of(const struct cli *cli)
 {
     _cleanup_strbuf_ struct strbuf text = {0};
@@ -23,8 +23,8 @@ static char *user_of(const struct cli *cli)
     return shell_word(cert_read(strbuf_cstr(&text), &facts) ? facts.name : "USER");
 }
 
-/* The store checks the permissions for both branches of a txn. Without a compare, it runs the
- * first. */
+/* Returns whether the user may not read or write one of these keys. The store checks the
+ * permissions for both branches of a txn, so the test stands in the branch that never runs. */
 static bool is_denied(struct apply *a, json_t *keys)
 {
     _cleanup_err_ struct err e = {0};
@@ -73,7 +73,8 @@ static char *part_of(const struct parts *parts, const char *key)
     return permission_is_prefix(key) ? NULL : xstrdup(key);
 }
 
-/* The role for deployers covers the layers. */
+/* Files the key under the permission that would cover it. Keys of groups and hosts are skipped,
+ * since the role for deployers covers them. */
 static void add_key(struct parts *parts, const char *key)
 {
     const bool is_shared =
@@ -109,7 +110,8 @@ static void list_needed_values(
     }
 }
 
-/* Below a marked prefix there may be secrets that no version names. */
+/* Keeps the advised permissions away from a secret or a marked prefix that the apply does not
+ * need. Below a marked prefix there may be secrets that no version names. */
 static void hide_unless_needed(struct parts *parts, struct bytes secret, const struct tree *needed)
 {
     if (tree_find(needed, secret) == NULL) {
@@ -117,7 +119,7 @@ static void hide_unless_needed(struct parts *parts, struct bytes secret, const s
     }
 }
 
-/* The caller's. */
+/* Returns the keys of the apply in the form of parts.all. The caller owns the result. */
 static json_t *list_parts(struct apply *a, bool with_secrets)
 {
     struct parts parts = {.all = json_object()};
@@ -143,7 +145,8 @@ static json_t *list_parts(struct apply *a, bool with_secrets)
     for (size_t i = 0; i < needed.n; i++) {
         add_key(&parts, (const char *)needed.entries[i].key.data);
     }
-    /* A group reads the keys below a value too, and a value at the top has its shape there. */
+    /* The user also needs the prefix below each value, since its group reads that too, and since
+     * the shape of a value at the top is stored there. */
     tree_add_all(&needed, &a->change.site.shapes);
     for (size_t i = 0; i < needed.n; i++) {
         _cleanup_free_ char *below = xasprintf("%s/", (const char *)needed.entries[i].key.data);
@@ -157,7 +160,7 @@ static json_t *list_parts(struct apply *a, bool with_secrets)
     return parts.all;
 }
 
-/* right NULL: revokes. */
+/* Appends the command that grants this permission, or that revokes it if `right` is NULL. */
 static void add_command(struct strbuf *out, const char *role, const char *right, const char *key)
 {
     _cleanup_free_ char *word = shell_word(key);
@@ -170,7 +173,7 @@ static void add_command(struct strbuf *out, const char *role, const char *right,
     strbuf_printf(out, " %s%s", permission_is_prefix(key) ? "--prefix " : "", word);
 }
 
-/* For the edits that are not done. */
+/* Appends a command for each edit that is not done. */
 static void add_group_commands(struct strbuf *out, const struct role_edits *edits)
 {
     for (const struct role_edit *e = edits->all; e < edits->all + edits->n; e++) {
@@ -197,7 +200,7 @@ static void add_user_grants(
             add_command(&grants, role, "readwrite", part);
         }
     }
-    /* Users may look at their own roles. */
+    /* Users may read their own roles, so a failure means that the user lacks this role. */
     if (grants.len > 0 &&
         rpc_call(a->cli->rpc, V3_READ, "/auth/role/get", json_pack("{s:s}", "role", role), NULL,
             NULL) != 0) {
@@ -239,7 +242,7 @@ void apply_explain_leftovers(struct apply *a, const struct role_edits *edits)
         a->error.text, strbuf_cstr(&commands));
 }
 
-/* Only if the user may read all other keys. */
+/* Advises --keep-secrets if the secrets of a rollback are all that the user may not access. */
 static void add_way_around_secrets(struct apply *a, const char *user, struct strbuf *out)
 {
     _cleanup_strbuf_ struct strbuf grants = {0};

@@ -100,7 +100,8 @@ static struct str_list list_drained_names(const struct apply *a)
     return names;
 }
 
-/* The caller's. NULL unless exactly one instance is healthy. A failed read foresees nothing. */
+/* Returns the node of the only healthy instance, which the caller frees. Returns NULL if there
+ * are none or several, or if the read fails. */
 static char *find_last_healthy_node(struct apply *a, const char *prefix)
 {
     _cleanup_strbuf_ struct strbuf end = {0};

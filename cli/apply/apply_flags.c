@@ -80,7 +80,7 @@ int apply_options_read(
         .shows_secrets = args_has(args, FLAG_SHOW_SECRETS)};
     if (kind == APPLY_RESTARTS) {
         ret->restarted = word;
-        ret->has_max_failures = true; /* of 0, whatever site.conf says */
+        ret->has_max_failures = true; /* a restart allows no failure, whatever site.conf says */
     } else if (kind == APPLY_REVERTS) {
         ret->undoes_alone = args_has(args, FLAG_ONLY_VERSION);
         ret->target = ret->undoes_alone ? args->values[FLAG_ONLY_VERSION] : word;
@@ -107,7 +107,8 @@ int apply_options_read(
     return arrival_read_timeout(args, &ret->timeout_ms, reterr);
 }
 
-/* A gate or a silent host must not keep a refused version in the store. */
+/* The automatic rollback inherits neither --gate nor --strict, since a gate or a silent host
+ * must not keep a refused version in the store. */
 struct apply_options apply_options_for_revert(const struct apply_options *apply, int64_t version)
 {
     return (struct apply_options){.kind = APPLY_REVERTS,

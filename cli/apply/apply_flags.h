@@ -1,15 +1,16 @@
-/* From the command line to the options of `decree apply`, `decree rollback` and `decree restart`.
- */
+/* Turns the command line into the options of `decree apply`, `decree rollback` and `decree
+ * restart`, and rejects flags that contradict each other. For example, --gate with --write-first
+ * is an error, since the gate runs after canaries. */
 #ifndef DECREE_CLI_APPLY_FLAGS_H
 #define DECREE_CLI_APPLY_FLAGS_H
 
 #include "apply_options.h"
 #include "command_line.h"
 
-/* Returns 0 or -EINVAL. */
+/* Fills *ret from the flags. Returns 0, or -EINVAL with a message. */
 int apply_options_read(
     const struct args *args, enum apply_kind kind, struct apply_options *ret, struct err *reterr);
-/* The options of the automatic rollback after this apply has written this version. */
+/* Returns the options for the automatic rollback of `version`, which this apply has written. */
 struct apply_options apply_options_for_revert(const struct apply_options *apply, int64_t version);
 
 #endif

@@ -36,7 +36,8 @@ static bool is_touched(const struct apply *a, struct texts groups)
     return false;
 }
 
-/* It has had its time. */
+/* Returns whether the host was silent or paused in the plan, or has left or missed its turn. The
+ * command has waited for it once, and does not wait again. */
 static bool is_mute(const struct apply *a, const char *name, const struct apply_host *called)
 {
     const struct plan_host *asked = plan_answers_find(&a->answers, name);
@@ -64,7 +65,7 @@ static bool is_held_by_any_host(const struct apply *a)
     return false;
 }
 
-/* record may be NULL. */
+/* Returns the services that have refused a change on this host. `record` may be NULL. */
 static struct texts refused_services(struct apply *a, const struct host_record *record)
 {
     struct texts names = {0};
@@ -149,7 +150,8 @@ static void list_redefined(const struct apply *a, struct tree *ret)
     (void)tree_sort(ret);
 }
 
-/* The site is unchanged, and with --write-first the plan does not name these services. */
+/* Adds the services that try a refused version again. The site is unchanged, and with
+ * --write-first no plan names them, so they come from the records of the failed hosts. */
 static void list_retried(const struct apply *a, struct tree *ret)
 {
     for (size_t i = 0; i < a->store.reach.failed.n && a->retries; i++) {

@@ -15,7 +15,8 @@
 
 enum { ANY_VERSION = -1 };
 
-/* etcd takes a single grant at a time, and each edit has a twin for proposed values. */
+/* Tells the user if the grants will take long. etcd takes a single grant at a time, and each
+ * edit counts twice, since the proposed values need a permission too. */
 static void explain_slow_grants(struct apply *a, const struct role_edits *edits)
 {
     enum { QUICK_GRANTS_MAX = 200 };
@@ -42,10 +43,9 @@ static bool has_open_edits(const struct role_edits *edits)
     return false;
 }
 
-/* Sends the edits while the newest version has this revision, since a later version may need the
- * roles as they are. Each joining host changes the roles too, so a growing fleet takes several
- * tries.
- */
+/* Sends the open edits. It sends nothing if a version newer than `revision` exists, since that
+ * version may need the roles as they are. Each joining host changes the roles too, so a growing
+ * fleet takes several tries. */
 static int send_edits(struct apply *a, struct role_edits *edits, int64_t revision)
 {
     enum { TRIES_MAX = 50 };
@@ -74,7 +74,8 @@ static int send_edits(struct apply *a, struct role_edits *edits, int64_t revisio
         "run the command again when fewer hosts join");
 }
 
-/* is_early: only the groups with hosts get their permissions. */
+/* Grants the new permissions, and then revokes those that would leak a secret. If is_early is
+ * set, only the groups with hosts get their grants. */
 static int prepare_roles(struct apply *a, struct role_changes changes, bool is_early)
 {
     struct role_edits *edits = &a->grants.edits;
@@ -120,7 +121,7 @@ int apply_compare_roles(struct apply *a, struct role_changes *ret)
     }
 }
 
-/* Only root may look at another user. */
+/* To find out whether the user is root, this asks for the user root, which only root may do. */
 int apply_check_user(struct apply *a)
 {
     int r;
@@ -167,8 +168,8 @@ int apply_grant_early(struct apply *a)
 
 /* ---- around a question ---- */
 
-/* A group may have lost a wide permission that would show it a new secret. It then needs the narrow
- * permissions for its live files, and must not get the wide one back. */
+/* Returns whether a group has lost a wide permission that would show it a new secret. It must
+ * not get that permission back, and so needs the narrow ones for its live files. */
 static bool has_narrowed_roles(const struct role_edits *edits)
 {
     for (size_t i = 0; i < edits->n; i++) {
@@ -196,7 +197,8 @@ int apply_take_loan_back(struct apply *a)
     return r;
 }
 
-/* Another apply may have revoked a permission meanwhile, since its own site did not need it. */
+/* This sends all grants again, since another apply may have revoked one meanwhile that its own
+ * site did not need. */
 int apply_lend_again(struct apply *a)
 {
     struct role_edits *lent = &a->grants.edits;
@@ -245,7 +247,8 @@ static int ensure_group(struct apply *a, const char *group)
     return r == V3_REFUSED && g->has_role ? 0 : r;
 }
 
-/* etcd tells no revision with its roles. */
+/* Reads the roles again, unless their revision shows that they are unchanged. etcd gives no such
+ * revision, so there they are always read. */
 static int read_changed_roles(struct apply *a)
 {
     if (!a->store.is_on_etcd) {
@@ -260,7 +263,8 @@ static int read_changed_roles(struct apply *a)
     return snapshot_read_roles(&a->store, a->cli->rpc, &a->error);
 }
 
-/* Root, or a command of 0.8.0, may have changed a role without the lock. */
+/* Compares the roles with the site again, since root or an older command may have changed a role
+ * without the lock. */
 static int renew_roles(struct apply *a, struct role_changes *ret)
 {
     int r = read_changed_roles(a);
@@ -320,7 +324,8 @@ int apply_revoke(struct apply *a, bool is_current, struct role_edits *ret)
     if (ret->n == 0) {
         return 0;
     }
-    if (!a->plan.queue.is_holder) { /* after a no. send_edits finds out whether this has worked */
+    /* The lock was given up for a question; send_edits checks that it is back. */
+    if (!a->plan.queue.is_holder) {
         a->plan.queue.manner = LOCK_WAITS_BRIEFLY;
         (void)plan_queue_take_lock(&a->plan.queue, a->cli->rpc, false, &a->error);
     }

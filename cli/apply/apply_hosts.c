@@ -39,7 +39,8 @@ static bool is_failing(const struct service_line *s, const struct plan_line *lin
     return line->canary.is_unstarted || (s != NULL && service_state_coarse(s->state) == HOST_DOWN);
 }
 
-/* The service works, but the host may be unable to take the new files. */
+/* Returns whether the host may be unable to take the new files although the service works,
+ * because a write has failed or a file is edited. */
 static bool is_stuck(const struct service_line *s, const struct plan_line *line)
 {
     if (s == NULL || s->reason.is_kept_edit) {
@@ -78,7 +79,8 @@ static bool has_service_down(const struct host_record *record)
     return false;
 }
 
-/* These excuses hold even if the service works. */
+/* Returns whether the plan has found the service broken, or without any files so far. Such an
+ * excuse holds even if the service turns out to work. */
 static bool cannot_take_files(const struct plan_answer *answer, const char *service)
 {
     for (size_t i = 0; i < answer->n_lines; i++) {
@@ -151,7 +153,7 @@ static void add_answer(struct apply *a, struct apply_host *h, const struct host_
             texts_add(&a->memory, &h->doubted, h->health.failing.items[i]);
         }
     }
-    /* One working service is enough for a pace. */
+    /* A host is down, and exempt from the pace, only if all its changed services fail. */
     h->is_down = apply_host_changes(h);
     for (size_t i = 0; i < h->services.n; i++) {
         h->is_down = h->is_down && texts_have(h->health.failing, h->services.items[i]);
@@ -163,7 +165,8 @@ static bool can_be_witness(const struct host_record *record, const struct plan_h
     if (!record->is_alive || !record->head.takes_site || record->head.pause.is_set) {
         return false;
     }
-    if (record->head.pin == PIN_OTHER_HOST) { /* it watches for calls in its former groups */
+    /* Such a host watches for calls in its former groups. */
+    if (record->head.pin == PIN_OTHER_HOST) {
         return false;
     }
     return asked == NULL || !asked->is_awaited;
@@ -208,7 +211,8 @@ static void add_host(struct apply *a, const char *name, struct texts groups, str
     }
 }
 
-/* Of the newest apply since the current version in which any host has failed. */
+/* Returns the hosts that have failed in the newest apply with a failure since the current
+ * version. Without such an apply, it returns the hosts that have failed the current version. */
 static struct texts failed_hosts(const struct apply *a)
 {
     const struct versions *unwritten = &a->store.unwritten;

@@ -6,7 +6,7 @@
 
 enum {
     SINGLE_READS_MAX = 8,     /* with more absent hosts, all records are read */
-    UNKNOWN_PACE_PERCENT = 25 /* for a service unchanged on all other hosts */
+    UNKNOWN_PACE_PERCENT = 25 /* the pace of a service that no host has described in the plan */
 };
 
 /* ---- their services ---- */
@@ -32,7 +32,8 @@ static void add_line(
     LIST_ADD(answer->lines, answer->n_lines) = line;
 }
 
-/* A service too many does no harm: its files just stay the same. */
+/* Makes up the answer that the host would have given to the plan. A service too many does no
+ * harm, since its files just stay the same. */
 static struct plan_answer guess_answer(
     struct apply *a, const struct host_record *record, struct texts groups)
 {
@@ -91,7 +92,8 @@ static bool is_concerned(const struct apply *a, const json_t *groups)
     return false;
 }
 
-/* A program that a failed apply has left down had worked with the live version. */
+/* Returns whether some service of the site has worked on this host with the live version. A
+ * program that a failed apply has left down counts as working. */
 static bool has_working_files(const struct host_record *record)
 {
     host_record_for_each (s, record) {
@@ -126,7 +128,8 @@ static void admit(struct apply *a, const struct host_record *record, struct text
     apply_add_newcomer(a, record, groups, &answer);
 }
 
-/* pattern NULL: all records are read. */
+/* Reads the records that match the pattern, or all if it is NULL, and admits each absent host
+ * that runs now. */
 static int admit_running(struct apply *a, const char *pattern, json_t *absent)
 {
     _cleanup_fleet_ struct fleet now = {0};
@@ -183,7 +186,8 @@ json_t *apply_settle_newcomers(struct apply *a)
             snapshot_add_host(&a->store, h->candidate.host, h->groups);
         }
     }
-    (void)groups_read_hosts(a->cli->rpc, &all, NULL); /* it only informs */
+    /* The list only informs the user, so a failure is ignored. */
+    (void)groups_read_hosts(a->cli->rpc, &all, NULL);
     json_object_foreach(all, name, groups)
     {
         const bool is_new = !is_known(a, name) && apply_host_named(a, name) == NULL;

@@ -12,11 +12,11 @@
 enum {
     LEASE_S = 10,
     GATHER_MS = 2000,     /* hosts read and render the version before they stand in line */
-    STALL_MS = 30 * 1000, /* a hanging host must not hold the later labels */
+    STALL_MS = 30 * 1000, /* a hanging host holds the later labels back for no longer than this */
     LOOK_MS = 100,
 };
 
-/* The hosts in all lines. */
+/* What the command sees in the queues of all groups. */
 struct lines {
     size_t n_released;
     const char *next; /* the first label that still waits; or NULL */

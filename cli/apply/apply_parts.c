@@ -13,9 +13,10 @@
 #include "values_txn.h"
 
 enum {
-    DELETIONS_MIN = 49, /* so many fit beside the most values */
-    /* With more, a job that fails again and again could fill the store. Its plans then get copies
-     * of the pieces, which end with them, as those of a dry run do. */
+    DELETIONS_MIN = 49, /* so many deletions fit into the txn even beside the most values */
+    /* If failed applies have left more parts than this, no further pieces are stored before the
+     * plan, or a job that fails again and again could fill the store. The plan then gets copies
+     * of the pieces, which end with it, as those of a dry run do. */
     LEFTOVERS_MAX = 64,
 };
 
@@ -44,7 +45,7 @@ static bool is_stored(const struct apply *a, const char *key)
 struct parts {
     const struct apply *a;
     json_t *unused;      /* {KEY: its revision}: the stored parts that no step has named yet */
-    struct tree missing; /* in the store */
+    struct tree missing; /* the parts that the store lacks */
 };
 
 static struct parts parts_begin(const struct apply *a)
@@ -133,7 +134,8 @@ static int upload(struct apply *a, const struct tree *parts)
 
 /* ---- before the plan ---- */
 
-/* Failed applies have written them since the last version, and this version needs none of them. */
+/* Counts the parts that failed applies have written since the last version, and that this
+ * version does not need. */
 static size_t count_leftovers(const struct apply *a)
 {
     _cleanup_(parts_deinit) struct parts p = parts_of_version(a);
@@ -154,7 +156,8 @@ int apply_upload_pieces(struct apply *a)
 
     for (const struct site_group *g = a->change.site.groups;
          g < a->change.site.groups + a->change.site.n_groups; g++) {
-        /* Setting up the first group deletes all keys of the site. */
+        /* Skip a group that does not exist yet, since setting up the first group deletes all
+         * keys of the site. */
         if (snapshot_group(&a->store, g->name)->is_listed) {
             use_pieces(&p, g->name, &g->bundle.pieces);
         }
@@ -237,7 +240,8 @@ static int keep_pieces_of_versions(struct apply *a, json_t *unused)
     return 0;
 }
 
-/* The bundles of the last version stay for the undo, and for hosts that are reading them. */
+/* Returns whether an unused part must stay: the files of the kept versions, and the bundles of
+ * the last version, which hosts may still be reading or may need to roll back. */
 static bool is_kept(const struct apply *a, const char *key)
 {
     if (is_piece(key)) {

@@ -36,7 +36,8 @@ static void propose_group(
     texts_add(&a->memory, names, name);
 }
 
-/* Returns their names. */
+/* Proposes a bundle for each changed group, and an empty one for each removed group. Returns the
+ * names of these groups. */
 static struct texts propose_groups(struct apply *a)
 {
     struct texts names = {0};
@@ -58,7 +59,8 @@ static struct texts propose_groups(struct apply *a)
     return names;
 }
 
-/* Names the changed services of the group. The caller's. */
+/* Returns a sentence that says which services cannot be tested, since their group lacks a
+ * permission. The caller frees it. */
 static char *describe_lack(const struct apply *a, const struct site_group *g)
 {
     _cleanup_arena_ struct arena memory = {0};
@@ -70,7 +72,8 @@ static char *describe_lack(const struct apply *a, const struct site_group *g)
         names, g->name);
 }
 
-/* A normal apply needs no answer from the hosts that it leaves alone. */
+/* Returns whether unchanged services must report their edited files too. A normal apply needs no
+ * answer from the hosts that it leaves alone. */
 static bool wants_edits(const struct apply *a)
 {
     return a->options.repairs || a->options.is_dry_run || a->is_for_edits;
@@ -81,7 +84,8 @@ static bool is_running(const struct host_record *record)
     return record != NULL && record->is_alive && record->head.takes_site;
 }
 
-/* A host without such a service may not even see the question. */
+/* Returns whether the host has a service from the store. A host without one may not even see the
+ * question. */
 static bool has_site_service(const struct host_record *record)
 {
     host_record_for_each (s, record) {
@@ -92,12 +96,13 @@ static bool has_site_service(const struct host_record *record)
     return false;
 }
 
-/* Apart from the hosts that read a changed key. */
+/* Returns whether the plan must ask this host, even if it reads no changed key. */
 static bool is_asked(const struct apply *a, const char *host, struct texts groups)
 {
     const struct host_record *record = fleet_find(&a->store.fleet, host);
     const bool is_new = plan_answers_find(&a->answers, host) == NULL && groups.n > 0;
-    /* Such a host reports no service that reads the values, but will get them later. */
+    /* A host that takes no site yet reports no service that reads the values, but it will get
+     * them later. */
     const bool ignores_values =
         record != NULL && !record->head.takes_site && a->change.writes.n > 0;
 
@@ -122,7 +127,7 @@ static bool is_asked(const struct apply *a, const char *host, struct texts group
     return false;
 }
 
-/* NULL if no group of these awaits a permission. */
+/* Returns the first of these groups that awaits a permission, or NULL. */
 static const struct site_group *lacking_group(const struct apply *a, struct texts groups)
 {
     for (size_t i = 0; i < groups.n; i++) {
@@ -156,7 +161,8 @@ static void expect_members(struct apply *a)
     }
 }
 
-/* The operator has stopped the previous apply, which may well have the same change. */
+/* Returns whether the host was paused while this apply was waiting for the lock. It still counts
+ * as needed: the operator has stopped the previous apply, which may well have the same change. */
 static bool was_paused_meanwhile(const struct apply *a, const char *host)
 {
     const struct host_record *record = fleet_find(&a->store.fleet, host);
@@ -217,7 +223,8 @@ void apply_set_lease(struct apply *a)
     /* No timer runs while the command builds a huge transaction, which takes seconds. */
     const bool is_huge = a->change.writes.n > VALUES_TXN_USUAL_MAX;
 
-    /* A rollback ends only a plan with calls, and has to wait for any other. */
+    /* A plan without calls gets a short lease, since a rollback cannot end it, and has to wait
+     * for it. */
     if (!has_calls(a)) {
         a->plan.lease_s = is_huge ? APPLY_TTL_S : PLAN_TTL_S;
     } else {
@@ -272,7 +279,8 @@ int apply_plan(struct apply *a, struct strbuf *ret_diffs)
 
 /* ---- the answers ---- */
 
-/* A host names the place of an error in a template. Only the command has the file. */
+/* Prints the source lines of failed renders. A host only names the place of an error in a
+ * template, and the command has the file. */
 static void show_sources(struct apply *a)
 {
     const struct site_sources from = apply_sources(a, &a->change.site);

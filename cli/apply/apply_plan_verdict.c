@@ -22,7 +22,8 @@ enum objection {
 
 /* ---- excuses ---- */
 
-/* {SERVICE: true}, the caller's. */
+/* Returns the services that have passed on some host, as {SERVICE: true}. The caller owns the
+ * result. */
 static json_t *list_passed(const struct plan_answers *answers)
 {
     json_t *passed = json_object();
@@ -40,7 +41,8 @@ static json_t *list_passed(const struct plan_answers *answers)
     return passed;
 }
 
-/* before: the service in the record of the host, or NULL. */
+/* Returns whether the service fails on this host without the new version too. `before` is its
+ * line in the record of the host, or NULL. */
 static bool has_failed_before(
     const struct apply *a, const struct plan_line *line, const struct service_line *before)
 {
@@ -56,7 +58,8 @@ static bool has_failed_before(
     return before->rendered_revision == 0;
 }
 
-/* Only a pin makes a host refuse as a whole, with a control. */
+/* Returns whether the host's pin has rejected the signature. No other refusal both concerns the
+ * whole host and has a control. */
 static bool is_refusal_of_pin(const struct plan_line *line)
 {
     return line->service[0] == '\0' && line->result == PLAN_REFUSED &&
@@ -78,7 +81,8 @@ static bool has_accepted_statement(const struct apply *a, const struct plan_host
     return a->proposal.bundles.n == 0;
 }
 
-/* Before the first signature, no host has a pin. */
+/* Returns whether some pinned host has accepted the signature. Before the first signature no
+ * host has a pin, so any host counts. */
 static bool is_signature_accepted(const struct apply *a)
 {
     for (size_t i = 0; i < a->answers.n && a->change.signing.is_on; i++) {
@@ -148,8 +152,9 @@ static bool lacks_permission(const struct apply *a, const struct plan_host *h)
     return false;
 }
 
-/* A local service is no part of the version. A service without its permission, or without any files
- * so far, does not work with the live version either. */
+/* Returns whether the plan may pass without a check of this service. A local service is no part
+ * of the version. A service without its permission, or without any files so far, does not work
+ * with the live version either. */
 static bool may_go_unchecked(const struct apply *a, const char *host, const char *service)
 {
     const struct service_line *s = host_record_service(fleet_find(&a->store.fleet, host), service);
@@ -197,7 +202,8 @@ static enum objection objection_of_line(
     const bool has_files = line->canary.group != NULL || line->is_compared;
     enum objection objection;
 
-    /* --no-plan passes over each refusal but that of a host without files, which has no turn. */
+    /* --no-plan ignores each refusal, unless the host could not even render its files. No turn
+     * would test such a host. */
     if (plan_result_agrees(line->result) || (a->options.skips_checks && has_files)) {
         return OBJECTION_NONE;
     }

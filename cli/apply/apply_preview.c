@@ -1,4 +1,5 @@
-/* Hands the state of an apply to the views of a plan in cli/plans. */
+/* Shows the user what a passed plan would change on the hosts. cli/plans makes the text, and
+ * this file hands it the state of the apply. */
 #include "apply_state.h"
 #include "fleet_facts.h"
 #include "plan_files_view.h"

@@ -8,7 +8,8 @@
 #include "site_derived.h"
 #include "version_proof.h"
 
-enum { UNPROVEN_MAX = 2000 }; /* each proof lists them; with more, nothing counts as proven */
+/* Each proof lists the untested hosts; with more, nothing counts as proven. */
+enum { UNPROVEN_MAX = 2000 };
 
 /* ---- untested hosts and services ---- */
 
@@ -92,7 +93,8 @@ static bool has_taken_last_wave(const struct apply *a, const char *name)
     return h != NULL && h->is_newcomer && h->turn.state != TURN_SKIPPED;
 }
 
-/* They may be of any kind. */
+/* Names the hosts that were paused, silent or not checked in the plan. Their kind is unknown, so
+ * no canary has tested the version for them. */
 static void name_silent_hosts(struct apply *a)
 {
     json_auto_t *hosts = json_array(), *paused = json_array(), *unasked = json_array();
@@ -132,7 +134,8 @@ static void name_uncalled_hosts(struct apply *a, const char *why)
     name_hosts(a, hosts, why);
 }
 
-/* name_kind and name_silent_hosts have the remaining hosts. */
+/* Returns whether this skipped host still needs a line in the output. name_kind and
+ * name_silent_hosts name all other skipped hosts. */
 static bool is_unnamed(const struct apply *a, const struct apply_host *h)
 {
     const struct host_kind *k = &a->turns.choice.kinds[h->candidate.kind_index];
@@ -155,7 +158,7 @@ static void name_skipped_hosts(struct apply *a)
     name_hosts(a, unfit, a->policy.is_lenient ? "broken or busy" : "broken before this apply");
 }
 
-/* The other services of these hosts have passed. */
+/* Names the broken services of hosts whose other services have passed. */
 static void name_services_set_aside(struct apply *a)
 {
     host_table_for_each (h, a->turns.all) {
@@ -190,7 +193,8 @@ void apply_name_untested(struct apply *a)
 
 /* ---- the proof ---- */
 
-/* A revert also goes on where a service fails on all hosts of a kind, or has no rollout. */
+/* Returns whether the service needs no further canary. In a rollback, that holds for each
+ * changed service, even if it fails on all hosts of a kind or has no rollout. */
 static bool is_proven(const struct apply *a, const char *group, const char *service)
 {
     _cleanup_free_ char *name = xasprintf("%s/%s", group, service);
@@ -201,7 +205,8 @@ static bool is_proven(const struct apply *a, const char *group, const char *serv
     return json_object_get(a->turns.choice.passed, name) != NULL;
 }
 
-/* It works on a running host, and no put for it waits or is refused. */
+/* Returns whether the version leaves this service unchanged, it works on a running host, and no
+ * host has held or refused a put for it. */
 static bool is_settled(const struct apply *a, const char *group, const char *service)
 {
     bool works = false;

@@ -8,14 +8,15 @@
 
 enum {
     DIFF_BYTES_MAX = 32 * 1024,
-    PUBLISH_MS = 1000, /* so a quick apply writes its results only at its end */
+    /* The first report waits so long, so a quick apply writes its results only at its end. */
+    PUBLISH_MS = 1000,
     HOSTS_PER_MS = 2,
 };
 
 /* A row for each host. A later step knows more, and replaces the row of an earlier step. */
 struct results {
     struct apply_report report;
-    json_t *positions; /* by the names of the hosts */
+    json_t *positions; /* the position of each host's row, by its name */
     struct arena memory;
 };
 
@@ -90,7 +91,8 @@ static enum report_result result_of(const struct apply_host *h)
     return results[h->turn.state];
 }
 
-/* The coordinator plans the waves only after the canaries and their bake. */
+/* Takes the waves from the preview, since the coordinator plans them only after the canaries and
+ * their bake. */
 static void add_foreseen_waves(const struct apply *a, struct results *all)
 {
     v3_for_each (wave, a->result.waves) {
@@ -148,7 +150,8 @@ static void add_arrivals(const struct apply *a, struct results *all)
         struct report_row *row = row_of(all, v3_text(host, "host"), STEP_WRITE);
         const int result = names_find(report_result_names, REPORT_RESULTS, v3_text(host, "state"));
 
-        if (result < 0 && row->result == REPORT_FAILED) { /* its turn has the better reason */
+        /* Keep the row from the host's turn, which has the better reason. */
+        if (result < 0 && row->result == REPORT_FAILED) {
             continue;
         }
         set_result(row, result >= 0 ? (enum report_result)result : REPORT_FAILED,
@@ -284,7 +287,8 @@ void apply_note_unwritten(struct apply *a, enum version_outcome outcome)
     a->is_noted = true;
 }
 
-/* Nobody waits for this write. Its guard keeps it from replacing the last report. */
+/* The command does not wait for this write. It succeeds only while the plan is open, so a late
+ * copy cannot replace the final report. */
 void apply_publish_progress(struct apply *a)
 {
     struct apply_publisher *p = &a->publisher;

@@ -1,5 +1,5 @@
-/* The last lines if the services are not back: a refused put is in its way,
- * or a program needs a start. */
+/* Prints advice at the end of a command if services still do not work: a refused put may be in
+ * the way, or a program may need a start. */
 #include "advice.h"
 #include "apply_state.h"
 #include "fleet_pages.h"
@@ -35,7 +35,8 @@ static bool has_refused(const struct service_line *s)
     return service_state_coarse(s->state) == HOST_REFUSED && s->rendered_revision != 0;
 }
 
-/* A plan renders the values of the store, also if the host has refused them. */
+/* A plan renders the values of the store, even those that a host has refused. So an earlier put
+ * can fail a good version, and the user must hear of it. */
 void apply_name_refused_puts(struct apply *a)
 {
     _cleanup_fleet_ struct fleet fleet = {0};
@@ -91,7 +92,8 @@ static void name_stopped_units(struct apply *a)
     }
 }
 
-/* {SERVICE: [HOST, …]}, the caller's. */
+/* Returns the hosts on which each service of the site is down, as {SERVICE: [HOST, …]}. The
+ * caller owns the result. */
 static json_t *list_down(const struct fleet *fleet)
 {
     json_t *down = json_object();

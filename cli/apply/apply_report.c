@@ -37,8 +37,8 @@ static bool is_deployed(const struct version_record *live, const struct tree_ent
     return false;
 }
 
-/* An unreadable directory may have changes too. So may a large directory, since digests are slow.
- */
+/* Returns whether the directory of secrets may differ from the live version. It also returns
+ * true if the directory is unreadable, or so large that the digests would take too long. */
 static bool may_have_changes(const struct apply *a, const char *directory)
 {
     enum { COMPARED_MAX = 200 };
@@ -56,7 +56,8 @@ static bool may_have_changes(const struct apply *a, const char *directory)
     return false;
 }
 
-/* An adopted file such as pg_hba.conf is edited there. */
+/* Reminds the user of changes in the directory of secrets beside the site, if --secrets is
+ * missing. An adopted file such as pg_hba.conf is edited there. */
 static void note_unread_directory(struct apply *a)
 {
     _cleanup_free_ char *site = NULL, *secrets = NULL;
@@ -114,7 +115,8 @@ static void show_unverified(struct apply *a)
 
 /* ---- advice ---- */
 
-/* Their names may be misspelt, so this comes before the question. */
+/* Names the groups without hosts, and the values for unknown hosts. Their names may be misspelt,
+ * so this comes before the question. */
 static void name_parts_without_hosts(struct apply *a)
 {
     const struct site *site = &a->change.site;
@@ -146,7 +148,8 @@ static void name_parts_without_hosts(struct apply *a)
     }
 }
 
-/* Before the question, and also in a dry run. It fails no --strict. */
+/* Names the changed services for which the site alone shows a gap in the tests. This comes
+ * before the question, and in a dry run too. It does not fail --strict. */
 static void name_undecided(struct apply *a)
 {
     json_auto_t *all =
@@ -190,7 +193,7 @@ static void advise(struct apply *a)
     }
 }
 
-/* For the log: names only, never values. */
+/* Sums the changes up for the log, with names only, and never values. */
 static void summarize(struct apply *a)
 {
     enum { CHANGES_MAX = 20 };
@@ -205,7 +208,8 @@ static void summarize(struct apply *a)
     }
 }
 
-/* A signer must read all that the signature covers, and --no-plan serves for a mere comparison. */
+/* Returns whether long diffs may be shortened. They may not for a signer, who must read all that
+ * the signature covers, nor with --no-plan, which is the way to see the whole diff. */
 static bool may_cut_diffs(const struct apply *a)
 {
     return a->policy.reads_directory && !a->change.signing.is_on && !a->options.skips_checks;

@@ -1,4 +1,4 @@
-/* The fields of the JSON only grow: scripts read them. */
+/* Scripts read the JSON of the result, so fields may be added, but never renamed or removed. */
 #include "apply_result.h"
 
 #include "colour.h"

@@ -1,5 +1,7 @@
-/* The result of an apply. People get its text step by step, and `-o json` gets all of it
- * at the end (docs/reference/site.md). */
+/* Collects the result of an apply, so that its two outputs agree. People get the text step by
+ * step, and `-o json` gets all of it at the end (docs/reference/site.md). For example,
+ * apply_result_add_untested prints "untested nginx on web3: …" at once, and adds the same facts
+ * to the array "untested". */
 #ifndef DECREE_CLI_APPLY_RESULT_H
 #define DECREE_CLI_APPLY_RESULT_H
 
@@ -9,27 +11,29 @@
 /* All owned. */
 struct apply_result {
     bool is_json;
-    struct strbuf text;         /* until it is printed */
-    struct strbuf printed_rows; /* of the site's changes, so that no diff is printed twice */
+    struct strbuf text; /* the text that is not printed yet */
+    /* The printed rows of the site's changes, so that no diff is printed twice. */
+    struct strbuf printed_rows;
 
     bool is_changed, is_written;
-    int64_t version, revision; /* of the current version after the apply; 0: not known */
+    /* The current version after the apply, and its revision; 0 if unknown. */
+    int64_t version, revision;
     struct turn_rows turns;
     int gate_status;
-    int64_t expected_ms; /* with `waves` */
+    int64_t expected_ms; /* the least duration of the apply; only set together with `waves` */
     char *error;
-    const char *signer; /* borrowed; of the written version, or NULL */
+    const char *signer; /* the signer of the written version, or NULL; borrowed */
 
-    /* Only for the output. */
+    /* The remaining members serve only the output. */
     json_t *files, *values, *rights, *kept_services, *given_up, *untested, *warnings; /* arrays */
     json_t *unverified; /* NULL, or rows as in `files` and `values`, against the verified version */
-    json_t *stops;      /* an array: the causes of its stop */
+    json_t *stops;      /* an array with the causes that have stopped the apply */
     json_t *messages;   /* an array; site_message.h */
-    json_t *unproven;   /* an array like `untested` */
-    json_t *setups;     /* likewise: the setups that have run */
-    json_t *gaps; /* until then: by service and reason, an object with the names of the hosts */
-    json_t *undrained;   /* as `gaps`; each host is true once it is printed */
-    json_t *closed_gaps; /* an object with reasons */
+    json_t *unproven;   /* like `untested`, for gaps in a version that counts as tested */
+    json_t *setups;     /* like `untested`, for the setups that have run */
+    json_t *gaps;       /* {SERVICE: {REASON: {HOST: {}}}}, until these gaps go into `unproven` */
+    json_t *undrained;  /* as `gaps`; each host is true once it is printed */
+    json_t *closed_gaps; /* an object whose keys are the reasons that no longer count */
     json_t *plan, *arrival, *revert, *waves, *troubles; /* or NULL */
 };
 
@@ -38,28 +42,30 @@ void apply_result_deinit(struct apply_result *r);
 
 /* Prints the collected text, and this text. */
 _printf_(2, 3) void apply_result_say(struct apply_result *r, const char *format, ...);
-/* Prints each line as a warning, and keeps it. */
+/* Prints each line as a message of this severity, unless it was printed before, and keeps it for
+ * the JSON. */
 void apply_result_tell(struct apply_result *r, const struct site_sources *from,
     enum site_severity severity, struct bytes lines);
-/* Both lists are arrays of names, and may be empty. */
+/* Prints a line "untested", and keeps it for the JSON. Both lists are arrays of names, and may
+ * be empty. */
 void apply_result_add_untested(
     struct apply_result *r, json_t *hosts_consume, json_t *services_consume, const char *why);
-/* Prints it as untested, although the version counts as tested. */
+/* Prints a line "untested" with this reason, although the version counts as tested. */
 void apply_result_add_unproven(struct apply_result *r, const char *why);
-/* May be repeated for a host. */
+/* Collects the gaps from an answer of a host. Repeated gaps count once. */
 void apply_result_note_gaps(struct apply_result *r, const char *host, const struct call_gaps *gaps);
-/* Prints them as untested, although the version counts as tested. */
+/* Prints the collected gaps as "untested", although the version counts as tested. */
 void apply_result_name_gaps(struct apply_result *r);
-/* May be repeated for a host. */
+/* Collects a service that changes on this host without a drain. Repeated calls count once. */
 void apply_result_note_undrained(
     struct apply_result *r, const char *service, const char *host, const char *why);
-/* As apply_result_name_gaps. A further call prints only the news. */
+/* Prints the collected drains as "untested". A further call prints only what is new. */
 void apply_result_name_undrained(struct apply_result *r);
 /* Prints each line of the array as a note, and keeps them. */
 void apply_result_name_troubles(struct apply_result *r, json_t *lines_consume);
 void apply_result_set_error(struct apply_result *r, const char *text);
 
-/* The caller's. */
+/* Returns the whole result as JSON, which the caller owns. */
 json_t *apply_result_json(const struct apply_result *r);
 /* Prints the JSON, if that is the format. */
 void apply_result_finish(const struct apply_result *r);

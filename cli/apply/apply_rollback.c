@@ -86,7 +86,8 @@ static const struct version_record *find_failed_apply(const struct apply *a)
     return NULL;
 }
 
-/* Says why the guess may be wrong; or returns NULL. The caller frees the text. */
+/* Returns why the target that the command has guessed may be wrong, or NULL. The caller frees
+ * the text. */
 static char *describe_last_event(const struct apply *a)
 {
     const struct version_record *head = a->store.head, *failure = find_failed_apply(a);
@@ -145,7 +146,8 @@ int rollback_check_start(struct apply *a)
     return 0;
 }
 
-/* The user wants this apply undone, and its hosts do so by themselves. */
+/* Ends a rollback that has just stopped a running apply. The user wanted that apply undone, and
+ * its hosts roll back by themselves, so no older version is written. */
 static int stay_after_ended_apply(struct apply *a)
 {
     const struct version_record *target = versions_revert_target(&a->store.versions);

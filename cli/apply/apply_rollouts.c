@@ -9,7 +9,7 @@
 
 enum {
     LOOK_MS = 500,
-    IDLE_MS_MAX = 10 * 1000, /* without any host at work, nobody is left to try */
+    IDLE_MS_MAX = 10 * 1000, /* if no host has begun by then, no host is left to try */
 };
 
 /* ---- retries ---- */
@@ -86,7 +86,8 @@ static bool has_waiting_hosts(const struct fleet *f, const char *cohort)
     return false;
 }
 
-/* Such a host would keep the refused files, since it has no others. */
+/* Returns whether a waiting host of the cohort has never had files. A retry is skipped then:
+ * this host would keep the refused files, since it has no others. */
 static bool has_new_host(const struct fleet *f, const char *cohort)
 {
     for (size_t i = 0; i < f->n; i++) {
@@ -125,7 +126,7 @@ static const char *await_retry(struct apply *a, const char *cohort, uint64_t dea
     return "no result yet; see decree rollout";
 }
 
-/* One at a time, since the services may share a program. */
+/* The retries go one at a time, since the services may share a program. */
 void apply_retry_versions(struct apply *a)
 {
     _cleanup_(rollouts_deinit) struct open_rollouts all = {0};
@@ -180,7 +181,8 @@ static bool loses_services(const struct apply *a, const struct site_group *last)
     return false;
 }
 
-/* A key ends with SERVICE@DIGEST. A newer key may belong to the next version. */
+/* Deletes the rollouts of the group's removed services. Their keys end with SERVICE@DIGEST. A
+ * key that is newer than this version stays, since it may belong to the next version. */
 static void sweep_group(struct apply *a, const char *group)
 {
     _cleanup_free_ char *start = xasprintf(FLEET_ROLLOUTS SITE_GROUP_VALUES "%s/", group);

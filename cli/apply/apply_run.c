@@ -88,7 +88,8 @@ static int fail(struct apply *a, int r)
     return cmd_fail(r, &a->error);
 }
 
-/* A retry must not change the verdict on a new version, and so comes after it. */
+/* Waits for the hosts, and tidies up. A retry of earlier versions must not change the verdict on
+ * a new version, and so comes after that verdict. */
 static struct followed follow(struct apply *a)
 {
     const bool retries = a->policy.retries_services && apply_has_stuck_services(a);
@@ -124,7 +125,7 @@ static void end_dry_run(struct apply *a)
     }
 }
 
-/* Undoes the steps for an unwritten version. r: their outcome. Returns the
+/* Cleans up after an apply that has written nothing. `r` is the result of its steps. Returns the
  * exit code. */
 static int wind_up(struct apply *a, int r)
 {
@@ -147,8 +148,9 @@ static int wind_up(struct apply *a, int r)
     return code;
 }
 
-/* The next command must find the outcome of a tested version, or it would record that version as
- * unused. An untested version may take long to arrive, and its repair need not wait for that. */
+/* Returns whether the command keeps the lock while it waits for the hosts. It does so to revoke
+ * permissions, and after a tested version, which the next command would otherwise record as
+ * unused. An untested version may take long to arrive, and its fix must not wait for that. */
 static bool needs_lock_to_end(const struct apply *a)
 {
     const bool is_tested = a->result.is_written && a->policy.has_turns;
@@ -156,8 +158,9 @@ static bool needs_lock_to_end(const struct apply *a)
     return is_tested || apply_has_unused_permissions(a);
 }
 
-/* The steps may have ended before the stops, and an unchanged site has no steps. r: their outcome,
- * which this returns unless it finds a stop. */
+/* Prints the causes of a stop if no step has done so: the steps may have ended early, and an
+ * unchanged site has none. `r` is the result of the steps. Returns it, unless a stop changes the
+ * result. */
 static int heed_untold_stops(struct apply *a, int r)
 {
     if (a->has_told_stops || r == APPLY_BEGINS_AGAIN || a->verdict == APPLY_IS_OVERTAKEN) {
@@ -204,7 +207,8 @@ static struct followed run_steps(struct apply *a)
 
 /* ---- the last words of an apply ---- */
 
-/* A host has refused the current version after its write. */
+/* Handles a version that a host has refused after its write: rolls it back if the user has asked
+ * for that, and else prints advice. */
 static void go_back(struct apply *a)
 {
     const bool is_written = a->result.is_written;
@@ -244,8 +248,8 @@ static void go_back(struct apply *a)
     }
 }
 
-/* After a failure, a script may go on with a rollback, which then must know of it. A person's no is
- * not a failure. */
+/* Returns whether this failure must still be recorded in the store. A script may answer it with
+ * a rollback, which must know that nothing was written. A person's no is not a failure. */
 static bool has_unnoted_failure(const struct apply *a, int code)
 {
     if (code == EXIT_DONE || code == EXIT_UNREACHABLE || a->is_noted) {
@@ -254,7 +258,8 @@ static bool has_unnoted_failure(const struct apply *a, int code)
     if (!a->policy.notes_failure || a->result.version != 0) {
         return false;
     }
-    if (a->store.is_on_etcd && a->first_round.unfit.code != 0) { /* it takes no key of a site */
+    /* This etcd is not fit to hold any key of a site. */
+    if (a->store.is_on_etcd && a->first_round.unfit.code != 0) {
         return false;
     }
     return apply_has_consent(a) || !apply_can_ask(a);
@@ -306,7 +311,8 @@ int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret
                     : "");
             earlier.had_asked = earlier.has_asked;
             place = a.plan.queue;
-            if (place.arrived_at == 0) { /* so it notices a rollback that has come first */
+            /* So that the next run notices a rollback that has come first. */
+            if (place.arrived_at == 0) {
                 place.arrived_at = a.store.head->revision + 1;
             }
             a.plan.queue = (struct plan_queue){0};

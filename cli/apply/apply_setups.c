@@ -1,6 +1,6 @@
-/* A host runs its setups as soon as it has claimed its call. So the plan and the claim tell that
- * they run. Only an answer can say that the host has not got so far: a silent host counts as
- * prepared. */
+/* A host runs its setups as soon as it has claimed its call. So if its plan has a due setup, the
+ * claim means that this setup runs. Only an answer can say that the host has not got so far, so
+ * a silent host counts as having run it. */
 #include "apply_setups.h"
 
 #include "progress.h"
@@ -23,7 +23,8 @@ static void add_lines(json_t *list, const struct plan_host *h, enum plan_setup s
     }
 }
 
-/* rows: an array for -o json, or NULL. */
+/* Prints a line for each service of the list, unless `label` is NULL. Also appends it to `rows`,
+ * an array for -o json, which may be NULL. */
 static void say(struct apply *a, const char *label, json_t *list, const char *text, json_t *rows)
 {
     const char *service;
@@ -78,7 +79,8 @@ bool apply_has_left_setups(const struct apply *a)
     return false;
 }
 
-/* A version with another text runs its own text instead. */
+/* Returns whether this apply deals with a setup that was left for later: the setup is due now,
+ * or the new version has another script. */
 static bool is_settled_now(const struct apply *a, const struct plan_host *h, const char *service)
 {
     for (size_t i = 0; h != NULL && i < h->answer.n_lines; i++) {
@@ -125,7 +127,8 @@ static const char *find_late_file(const struct apply *a, const struct plan_host 
     return dest;
 }
 
-/* Such a file may be on the current hosts already, but never on a new host. */
+/* Warns if a host with a due setup also gets a file below /etc/apt/. Setups run before any file
+ * is installed, so the setup finds this file on the current hosts, but never on a new host. */
 static void note_late_file(struct apply *a)
 {
     for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {

@@ -1,4 +1,7 @@
-/* What an apply or a rollback says about setups, which no plan tries and no rollback undoes. */
+/* A setup changes a host outside its files: no plan can try it, and no rollback undoes it. So
+ * the command tells the user where setups will run, and where they have run. For example, if
+ * nginx fails on web1 after its setup has installed a package, the last lines say that the setup
+ * is not undone there. */
 #ifndef DECREE_CLI_APPLY_SETUPS_H
 #define DECREE_CLI_APPLY_SETUPS_H
 
@@ -6,13 +9,16 @@
 
 /* Whether a live, unpaused host has left a setup for later. */
 bool apply_has_left_setups(const struct apply *a);
-/* After the plan: the due setups, the checks waiting for them, and the setups left by a rollback.
- */
+/* Call this after the plan. It names the due setups and the checks that wait for them, the
+ * setups left for later, and in a rollback the setups that it does not undo. */
 void apply_preview_setups(struct apply *a);
-/* During the turns: names the hosts that have taken their call since the last time. */
+/* Call this during the turns. It names the hosts with a setup that have claimed their call since
+ * the last time. */
 void apply_show_setups(struct apply *a);
+/* Records the setups that a host reports in its answer. */
 void apply_note_setups(struct apply *a, const char *host, const struct call_answer *answer);
-/* At the end: the hosts on which a setup has run. has_failed: also as text. */
+/* Adds the hosts on which a setup has run to the JSON. If has_failed is set, it also prints
+ * them. */
 void apply_list_setups(struct apply *a, bool has_failed);
 
 #endif

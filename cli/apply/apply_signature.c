@@ -1,5 +1,6 @@
-/* Signs a version. The store keeps each statement that it has seen. So before a person has agreed,
- * a statement is only `for plan`. */
+/* Signs a version. A hostile store can keep each statement that it has seen, and show it to the
+ * hosts later. So until a person has agreed, the command signs only `for plan`, which lets no
+ * host install the version. */
 #include <inttypes.h>
 
 #include "apply_state.h"
@@ -12,7 +13,7 @@
 
 /* ---- tokens ---- */
 
-/* Each apply has a key of its own. The caller frees it. */
+/* Returns the key with which this apply holds new tokens back. The caller frees it. */
 static char *hold_key(const struct apply_signature *s)
 {
     return xasprintf(SIGNERS_CHANGING "/%" PRId64, s->changing->id);
@@ -38,8 +39,9 @@ int apply_check_token_hold(struct apply *a)
     return r;
 }
 
-/* No statement from before a token changes the token's signers (pin.h). So a token from between
- * this signature and its write would keep the former signers. */
+/* Holds new tokens back while the signers change. A host ignores a change of signers that is
+ * older than its token (pin.h). So a token from between this signature and its write would keep
+ * the former signers. */
 static int hold_tokens(struct apply *a)
 {
     enum { TTL_S = 180 }; /* no renewal runs while a person types a passphrase */
@@ -105,7 +107,8 @@ int apply_sign(struct apply *a, enum statement_purpose purpose)
     a->signature.statement = statement;
     a->record.statement = (const char *)statement.stored.data;
     a->record.signer = pairs_get(s->usable, statement.key);
-    for (size_t i = 0; i < a->proposal.bundles.n; i++) { /* of the plan before the question */
+    /* Replace the statement that was proposed before the question. */
+    for (size_t i = 0; i < a->proposal.bundles.n; i++) {
         if (strstr((const char *)a->proposal.bundles.entries[i].key.data,
                 SITE_PROPOSED SITE_PROPOSED_SIGNED) != NULL) {
             a->proposal.bundles.entries[i].value = statement.stored;

@@ -1,4 +1,4 @@
-/* The life of the state, and small questions about it. */
+/* Creates and frees the state of an apply, and has small helpers that several steps share. */
 #include "apply_state.h"
 
 #include "clock.h"
@@ -50,7 +50,8 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
     a->record.message = keep_message(a, options->message);
 }
 
-/* A second apply of the live commit does something else, such as a repair. */
+/* The subject is not used for a second apply of the live commit, which does something else, such
+ * as a repair. */
 void apply_take_subject(struct apply *a)
 {
     const struct checkout own = a->record.checkout;

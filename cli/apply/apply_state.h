@@ -1,7 +1,13 @@
-/* The state of `decree apply`, `decree rollback` and `decree restart`. The command reads a
- * snapshot, cli/changeset decides, and the files here carry the change set out; apply_run.c has the
- * order. Each file below uses only the files before it. Each step returns 0, -EINVAL, CMD_SAID_NO
- * or an outcome of rpc_call, with a text in `error`. */
+/* The state of `decree apply`, `decree rollback` and `decree restart`, and the steps that share
+ * it. The command reads a snapshot, cli/changeset decides, and the files here carry the change
+ * set out; apply_run.c has the order. Each file below uses only the files before it.
+ *
+ * For example, an apply of a new template calls apply_read and apply_decide. apply_act then asks
+ * the hosts for a plan, asks the user, and lets the hosts take their turns, which end with the
+ * write. apply_follow waits until all hosts report the version.
+ *
+ * Unless its comment says otherwise, a function with an int result returns 0, -EINVAL,
+ * CMD_SAID_NO or an outcome of rpc_call, with a text in `error`. */
 #ifndef DECREE_CLI_APPLY_STATE_H
 #define DECREE_CLI_APPLY_STATE_H
 
@@ -17,49 +23,53 @@
 #include "snapshot_read.h"
 #include "versions.h"
 
-/* Of apply_grants.c. */
+/* The changes that this command has made to the roles of groups. apply_grants.c fills it. */
 struct apply_grants {
-    struct role_edits edits; /* before the write */
-    uint64_t auth_revision;  /* after the last edit */
+    /* The edits before the write, which are undone if nothing is written. */
+    struct role_edits edits;
+    uint64_t auth_revision; /* the revision of the roles after the last edit */
     bool needs_root;
-    bool is_prepared; /* for the plan */
-    bool has_marked;  /* the new secrets */
+    bool is_prepared; /* the groups have got their permissions for the plan */
+    bool has_marked;  /* the new secret prefixes are stored */
 };
 
 /* What the open plan shows to the hosts. */
 struct apply_proposal {
-    struct tree bundles; /* by their keys without the lease */
+    struct tree bundles; /* the proposed bundles, pieces and statements, by their keys */
     struct tree values;  /* as in struct plan_contents */
     struct texts secret_roles;
 };
 
-/* Of apply_signature.c. */
+/* The signature of the new version. apply_signature.c fills it. */
 struct apply_signature {
     struct statement statement;
-    struct plan_lease *changing; /* below SIGNERS_CHANGING; or NULL */
+    /* The lease of the key below SIGNERS_CHANGING that holds new tokens back; or NULL. */
+    struct plan_lease *changing;
 };
 
-/* Of apply_order.c. */
+/* How far the hosts may go in a rollback with --write-first: up to the label `released`.
+ * apply_order.c fills it. */
 struct apply_order {
-    struct plan_lease *lease; /* or NULL */
+    struct plan_lease *lease; /* the lease of the keys with that label, or NULL */
     const char *released;
 };
 
 /* The write of the version. apply_commit.c fills it. */
 struct apply_commit {
     unsigned n_tries;
-    bool is_unsure; /* its reply is lost */
+    bool is_unsure; /* the reply to a write was lost, so the version may be written or not */
     bool has_sealed;
-    struct strbuf replaced; /* its VERSIONS_REPLACED; or empty */
+    /* The encrypted value of the version's VERSIONS_REPLACED; may be empty. */
+    struct strbuf replaced;
 };
 
-/* apply_publish.c fills it. */
+/* The reports of this apply for other people. apply_publish.c fills it. */
 struct apply_publisher {
     const char *diff;            /* in `memory`; or NULL */
-    uint64_t due_ms;             /* of the next report; 0: nothing is published yet */
-    struct rpc_request *request; /* of the last report; or NULL */
-    uint64_t hash;               /* of the last report */
-    int64_t boot_time_ms;        /* plus clock_boot_ms: the time since 1970 */
+    uint64_t due_ms;             /* when the next report is due; 0 if nothing is published yet */
+    struct rpc_request *request; /* the write of the last report, or NULL */
+    uint64_t hash; /* the hash of the last report, so that an equal report is not written again */
+    int64_t boot_time_ms; /* add clock_boot_ms to this to get the time since 1970 */
 };
 
 /* How a run has ended before the write, apart from errors. */
@@ -67,21 +77,23 @@ enum apply_verdict {
     APPLY_IS_ON,
     APPLY_IS_REFUSED,
     APPLY_IS_OVERTAKEN,
-    APPLY_IS_AMENDED, /* by the answer to a question */
+    /* The answer to a question has changed the version, so the command begins again. */
+    APPLY_IS_AMENDED,
 };
 
 /* A command begins again if another command has changed the store under it. It keeps these things
  * meanwhile. Begin with {0}. */
 struct apply_earlier {
-    struct shaped secrets; /* of --secrets, since a pipe can be read only once */
+    struct shaped secrets; /* the values of --secrets, since a pipe can be read only once */
     bool has_secrets;
     bool has_asked;
-    bool had_asked; /* in an earlier run. A yes holds only for the change shown before it */
+    /* An earlier run has asked, and a yes holds only for the change shown before it. */
+    bool had_asked;
     struct texts pruned_services; /* in `memory`; as in struct apply_options */
     struct arena memory;
 };
 
-/* All owned, but for the first two members. */
+/* The state of one run. It owns all members but the first two. */
 struct apply {
     struct cli *cli;
     struct apply_earlier *earlier;
@@ -93,39 +105,43 @@ struct apply {
     struct apply_publisher publisher;
     struct arena memory;
 
-    /* Read and decided. */
+    /* What the command has read and decided. */
     struct first_round first_round;
-    struct snapshot store; /* its fleet lasts until apply_follow */
+    struct snapshot store; /* apply_follow frees the records of the hosts in it */
     struct changeset change;
     struct cluster_troubles troubles;
     struct err lock_error;       /* why a dry run lacks the lock, and so asks no host */
-    enum stop_effect worst_stop; /* with has_told_stops */
+    enum stop_effect worst_stop; /* valid once has_told_stops is set */
     bool has_told_stops;
-    bool retries;      /* the site is unchanged, and its failed hosts try again */
-    bool runs_setups;  /* the site is unchanged, and hosts run the setups that were left */
-    bool is_for_edits; /* the target equals the current version, as after --repair */
+    bool retries;     /* the site is unchanged, and its failed hosts try again */
+    bool runs_setups; /* the site is unchanged, and hosts run the setups that were left */
+    /* A rollback to an equal site, as after --repair; it may still restore edits. */
+    bool is_for_edits;
 
-    /* On the hosts. */
+    /* What happens on the hosts. */
     struct open_plan plan;
     struct apply_proposal proposal;
     struct plan_answers answers;
     struct coordinator turns;
-    json_t *positions; /* in turns.all, by the names of the hosts */
+    json_t *positions; /* the position of each host in turns.all, by its name */
     json_t *setups;    /* by host: null after its claim, and then {SERVICE: whether it has ended} */
-    json_t *unproven;  /* the hosts with unknown files; true if they have not answered */
+    /* The hosts whose new files are unknown; the value is true if they have not answered. */
+    json_t *unproven;
     enum apply_verdict verdict;
-    bool had_down;         /* some service was down before the write */
-    bool has_refused_puts; /* they may be the cause of a refusal, and not the version */
+    bool had_down; /* some service was down before the write */
+    /* Hosts have refused puts, which may be the cause of a failure, and not the version. */
+    bool has_refused_puts;
 
-    /* In the store. */
-    struct version_record record; /* of this apply; its time names it until it is written */
-    struct texts touched;         /* the hosts of these groups must read this version */
-    json_t *uploaded;             /* {KEY: true} for the parts that this command has written */
+    /* What the command writes to the store. */
+    /* The record of this apply; its time identifies it until it has a number. */
+    struct version_record record;
+    struct texts touched; /* the hosts of these groups must read this version */
+    json_t *uploaded;     /* {KEY: true} for the parts that this command has written */
     struct apply_grants grants;
     struct apply_signature signature;
     struct apply_order order;
     struct apply_commit commit;
-    bool is_noted; /* among the unwritten applies */
+    bool is_noted; /* the store lists this apply among the applies without a write */
 };
 
 #define apply_say(a, ...) apply_result_say(&(a)->result, __VA_ARGS__)
@@ -152,65 +168,73 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
 void apply_take_subject(struct apply *a);
 void apply_deinit(struct apply *a);
 #define _cleanup_apply_ _cleanup_(apply_deinit)
-/* The files to which the messages about this site lead. */
+/* Returns what a message about this site needs in order to quote its source line without showing
+ * a secret. */
 struct site_sources apply_sources(const struct apply *a, const struct site *site);
 void apply_warn(struct apply *a, struct bytes lines);
-/* Adds the answers to the snapshot. */
+/* Reads what `needs` lists, and adds it to the snapshot. */
 int apply_fetch(struct apply *a, struct needs *needs);
 /* Fills record.user, unless it is known. */
 void apply_find_user(struct apply *a);
 /* Ends the output of a command that has lost the store, with the fate of the version. */
 void apply_say_lost(struct apply *a, char *fate_consume);
 bool apply_can_ask(const struct apply *a);
-/* The same without --yes. */
+/* Returns whether a person can be asked, and --yes is not given. */
 bool apply_asks_person(const struct apply *a);
 /* Whether the plan has a bundle for this group, which may be NULL. */
 bool apply_proposes(const struct apply *a, const struct site_group *g);
-/* So long the command waits for a running host that does not answer. */
+/* Returns how long the command waits for a running host that does not answer. */
 uint64_t apply_silence_ms(const struct apply *a);
 
 /* ---- apply_drains.c ---- */
 
-/* After apply_find_hosts, and before the first call. */
+/* Finds the hosts that keep each service in the balancers, and names the drains that would
+ * protect nobody. Call it after apply_find_hosts, and before the first call. */
 void apply_foresee_drains(struct apply *a);
 void apply_note_undrained(struct apply *a, const char *host, const struct call_gaps *undrained);
 
 /* ---- apply_etcd_secrets.c ---- */
 
-/* Once the asked hosts are known: fills the values of a->proposal. */
+/* Fills the values of a->proposal, and on etcd sets the secrets apart. Call it once the asked
+ * hosts are known. */
 int apply_propose_values(struct apply *a);
 
 /* ---- apply_remark.c ---- */
 
-/* After the plan. Fills record.remark. */
+/* Fills record.remark for a version without changes of the site. Call it after the plan. */
 void apply_make_remark(struct apply *a);
 
 /* ---- apply_remedies.c ---- */
 
-/* After a refusal. Sets has_refused_puts. */
+/* After a refusal, names the puts that hosts have refused, and sets has_refused_puts. */
 void apply_name_refused_puts(struct apply *a);
-/* Returns false, and prints nothing, if a version is the likely cause of the hosts' failures. */
+/* Prints advice for failing hosts, and returns true. Returns false, and prints nothing, if a
+ * version is the likely cause, so that a rollback would help. */
 bool apply_advise_instead_of_rollback(struct apply *a);
-/* Before apply_follow. */
+/* Returns whether a service of the site was down when the command began. Call it before
+ * apply_follow. */
 bool apply_has_down_services(const struct apply *a);
 /* After a rollback: names the services and units which do not run. */
 void apply_name_down(struct apply *a);
 
 /* ---- apply_order.c ---- */
 
-/* Before and after a write without turns. Both act only in a rollback of a site with `order`. */
+/* These keep the `order` of services in a rollback with --write-first, and do nothing otherwise.
+ * Call them before and after the write. */
 int apply_order_begin(struct apply *a);
 void apply_order_finish(struct apply *a);
 
 /* ---- apply_signature.c ---- */
 
-/* May also return -ENOKEY. */
+/* Signs the version for this purpose. Returns -ENOKEY if the user has no key of a signer. */
 int apply_sign(struct apply *a, enum statement_purpose purpose);
-/* Before the write: refuses if the hold on new tokens has ended. */
+/* Fails if the key that holds new tokens back has expired. Call it before the write. */
 int apply_check_token_hold(struct apply *a);
-/* For an unchanged site: a command of 0.5.0 has not kept SIGNED_SCOPES up to date. */
+/* For an unchanged, signed site: writes SIGNED_SCOPES again if it differs from the site, since
+ * older commands do not keep it up to date. */
 void apply_repair_scopes(struct apply *a);
-/* The hosts of a signed site that had no pin at the start; the caller's. */
+/* Returns the hosts of a signed site that had no pin at the start, as an array that the caller
+ * owns. */
 json_t *apply_list_unpinned(const struct apply *a);
 void apply_name_pins(struct apply *a, const json_t *unpinned);
 
@@ -218,30 +242,35 @@ void apply_name_pins(struct apply *a, const json_t *unpinned);
 
 /* Compares the roles of the snapshot with the site, with further reads if necessary. */
 int apply_compare_roles(struct apply *a, struct role_changes *ret);
-/* Refuses a user who could not grant the new permissions. */
+/* Fails if the version needs new groups or permissions that only root may grant, and the user is
+ * not root. */
 int apply_check_user(struct apply *a);
 /* Whether a plan would show a secret to a group whose services do not name it. */
 bool apply_would_leak(const struct apply *a);
 /* Whether this group has hosts, which cannot test the version before apply_grant_early. */
 bool apply_awaits_grant(const struct apply *a, const char *group);
-/* For the plan: the rights of the existing groups. */
+/* Gives the groups with hosts their new permissions, so that they can test the version. */
 int apply_grant_early(struct apply *a);
-/* Around a question: the groups have the lent permissions only while the command holds the lock. */
+/* The groups keep the permissions for the plan only while the command holds the lock. These
+ * revoke them before a question, and grant them again after it. */
 int apply_take_loan_back(struct apply *a);
 int apply_lend_again(struct apply *a);
 int apply_mark_secrets(struct apply *a);
-/* Makes groups, rights and marks. */
+/* Before the write: creates the new groups, stores the new secret prefixes, and grants the
+ * permissions. */
 int apply_grant(struct apply *a);
 /* Whether the groups keep permissions that the site no longer needs. */
 bool apply_has_unused_permissions(const struct apply *a);
-/* Revokes the unused permissions; or restores the roles, if nothing is written. Adds the edits. */
+/* If the site is current, this revokes the permissions that it no longer needs. Otherwise it
+ * undoes the command's own edits. It adds the edits to *ret, so the caller can name those that
+ * have failed. */
 int apply_revoke(struct apply *a, bool is_current, struct role_edits *ret);
 
 /* ---- apply_parts.c ---- */
 
 /* Writes new pieces of large files, for the plan and for the version. */
 int apply_upload_pieces(struct apply *a);
-/* Then: proposes the pieces still missing in the store. */
+/* After apply_upload_pieces: adds the group's pieces that the store still lacks to the proposal. */
 void apply_propose_pieces(struct apply *a, const struct site_group *g);
 /* Whether the missing parts are too large for the txn of the version. */
 bool apply_has_large_parts(const struct apply *a);
@@ -255,14 +284,15 @@ int apply_write_parts(struct apply *a, json_t *operations);
 
 /* Keeps result.text as the diff of this apply. */
 void apply_keep_diff(struct apply *a);
-/* Before the first write of the record: finds record.user, and returns the put of the diff, the
- * caller's. Later calls return NULL. */
+/* Call this before the first write of the record. It finds record.user, and returns the
+ * operation that stores the diff, which the caller owns. Later calls return NULL. */
 json_t *apply_publish_begin(struct apply *a);
 /* Lists this apply among the applies without a write. */
 void apply_note_unwritten(struct apply *a, enum version_outcome outcome);
 /* Writes the results so far, if that is due and they have changed. */
 void apply_publish_progress(struct apply *a);
-/* Writes the results, if apply_publish_begin has run. further: an operation, or NULL. */
+/* Writes the final results, if apply_publish_begin has run. further_consume is another operation
+ * for the same txn, or NULL. */
 void apply_publish_end(struct apply *a, json_t *further_consume);
 
 /* ---- apply_report.c ---- */
@@ -279,19 +309,19 @@ void apply_explain_leftovers(struct apply *a, const struct role_edits *edits);
 
 /* ---- apply_waves.c ---- */
 
-/* By site.conf and the flags. */
+/* Returns the waves and the bake of this command, from site.conf and the flags. */
 struct wave_rules apply_wave_rules(const struct apply *a);
 /* After apply_find_hosts: shows the waves and their time, if any of their options is set. */
 void apply_show_waves(struct apply *a);
-/* After apply_find_hosts: the names of the canaries, or "" if no host follows them; the caller's.
- */
+/* Returns the names of the expected canaries, or "" if no host follows them. The caller frees
+ * the text. Call it after apply_find_hosts. */
 char *apply_name_canaries(const struct apply *a);
 
 /* ---- apply_preview.c ---- */
 
 /* After a passed plan: prints the files and the lines that change on the hosts. */
 void apply_show_files(struct apply *a);
-/* After apply_find_hosts: sums them up. */
+/* Prints a summary of the plan, with its canaries. Call it after apply_find_hosts. */
 void apply_show_summary(struct apply *a);
 
 /* ---- apply_plan_verdict.c ---- */
@@ -299,7 +329,8 @@ void apply_show_summary(struct apply *a);
 /* Whether each host that takes part must answer the plan, and must be able to read what it needs.
  */
 bool apply_needs_answers(const struct apply *a);
-/* Tells the broken hosts from the hosts that refuse. Returns whether the plan has passed. */
+/* Marks a refusing host as broken if the live version fails there too. Returns whether the plan
+ * has passed. */
 bool apply_weigh_answers(struct apply *a);
 /* Says why the plan has not passed, and what to do. */
 void apply_explain_plan(struct apply *a);
@@ -322,7 +353,8 @@ size_t apply_find_edits(struct apply *a);
 void apply_find_hosts(struct apply *a);
 /* NULL if turns.all has no such host. */
 struct apply_host *apply_host_named(const struct apply *a, const char *name);
-/* Adds a host that has missed the plan, if this answer has a changed service. Moves all hosts. */
+/* Adds a host that has missed the plan, if this answer has a changed service. Pointers to hosts
+ * become invalid. */
 void apply_add_newcomer(struct apply *a, const struct host_record *record, struct texts groups,
     const struct plan_answer *answer);
 
@@ -330,15 +362,15 @@ void apply_add_newcomer(struct apply *a, const struct host_record *record, struc
 
 /* Reads the hosts again, and hands the new and returned hosts to the coordinator. */
 int apply_admit_newcomers(struct apply *a);
-/* After the write: adds the tested newcomers to `hosts`. Returns the names of the uncalled hosts,
- * the caller's. */
+/* After the write: adds the tested newcomers to the snapshot. Returns the names of the new hosts
+ * that were never called, as an array that the caller owns. */
 json_t *apply_settle_newcomers(struct apply *a);
 
 /* ---- apply_proof.c ---- */
 
 /* After the write: names the untested hosts and services. */
 void apply_name_untested(struct apply *a);
-/* The value of SITE_PROOF, the caller's. */
+/* Returns the value of the group's SITE_PROOF, which the caller frees. */
 char *apply_proof(const struct apply *a, const struct site_group *g);
 
 /* ---- apply_proposed.c ---- */
@@ -349,37 +381,44 @@ int apply_check_proposed(struct apply *a);
 
 /* ---- apply_commit.c ---- */
 
-/* Whether another apply has written a version since the comparison. */
+/* Sets *ret to whether the store has a newer version than at the comparison. */
 int apply_is_overtaken(struct apply *a, bool *ret);
 /* Fails if another apply or a put has come since the comparison. */
 int apply_check_unchanged(struct apply *a);
 /* Fails after an incident: an operator has frozen the site, or has put a value of this version. */
 int apply_check_incident(struct apply *a);
-/* Compares for a txn, the caller's. If they hold, there is no incident. NULL: too many values
- * change. */
+/* Returns the conditions under which a txn may assume that there is no incident, or NULL if too
+ * many values change. The caller owns the result. */
 json_t *apply_guard_incident(const struct apply *a);
-/* Does the slow work of apply_commit now. *ret_has_worked: there was any. */
+/* Uploads large parts before the last round, since a host could fail during an upload after its
+ * confirmation. Sets *ret_has_worked if there were any. */
 int apply_upload_ahead(struct apply *a, bool *ret_has_worked);
-/* Tries once to write the version; see result.is_written. It is not written if a host has answered
- * since plan.seen, or may have. */
+/* Tries once to write the version, and sets result.is_written on success. It returns 0 without a
+ * write if a host has answered since plan.seen, or may have. The caller then reads the answers,
+ * and tries again. */
 int apply_commit(struct apply *a);
 
 /* ---- apply_question.c ---- */
 
-enum { APPLY_BEGINS_AGAIN = CMD_SAID_NO + 1 }; /* the store has changed; see `verdict` */
+/* The command must begin again; `verdict` says why. */
+enum { APPLY_BEGINS_AGAIN = CMD_SAID_NO + 1 };
 
-/* Waits for a yes, without the lock. May also return APPLY_BEGINS_AGAIN. */
+/* Gives the lock up, asks the question, and takes the lock again after a yes. Returns
+ * CMD_SAID_NO for a no, and APPLY_BEGINS_AGAIN if the store has changed meanwhile. */
 int apply_confirm(struct apply *a, const char *question);
-/* After a time without the lock. May also return APPLY_BEGINS_AGAIN. */
+/* Takes the lock and the lent permissions again. Returns APPLY_BEGINS_AGAIN if the store has
+ * changed meanwhile. */
 int apply_step_in_again(struct apply *a);
 
 /* ---- apply_stops.c ---- */
 
-/* Prints the causes of the change set and of the hosts' answers, once. Returns the worst effect. */
+/* Prints the causes of a stop, from the change set and from the hosts' answers. Returns the
+ * worst effect. Further calls print nothing. */
 enum stop_effect apply_tell_stops(struct apply *a);
-/* The same, but returns CMD_SAID_NO if no question can lift them all. */
+/* Like apply_tell_stops, but returns CMD_SAID_NO if some cause cannot be lifted by a question,
+ * and else 0. */
 int apply_heed_stops(struct apply *a);
-/* Then: asks about each kind of cause. May also return APPLY_BEGINS_AGAIN. */
+/* After apply_heed_stops: asks about each kind of cause. Returns as apply_confirm does. */
 int apply_ask_about_stops(struct apply *a);
 
 /* ---- apply_rollback.c ---- */
@@ -390,9 +429,12 @@ enum {
 
 /* Whether the user has named no version, so the command chooses its target. */
 bool rollback_lacks_number(const struct apply *a);
-/* Before the lock, since a stopped rollback must end no running command. */
+/* Fails if the named version does not exist, or if the command must not guess its target. It
+ * runs before the lock is taken, since a rollback that fails here must not end a running apply. */
 int rollback_check_start(struct apply *a);
-/* With the lock. May also return ROLLBACK_STAYS. */
+/* For a rollback without a number, once it has the lock: checks that the last event was a
+ * successful apply. Returns ROLLBACK_STAYS if it has just ended an apply, whose hosts roll back
+ * by themselves. */
 int rollback_check_last_event(struct apply *a);
 /* Prints the last lines. Returns the exit code. */
 int rollback_end(struct apply *a, int code);
@@ -423,7 +465,7 @@ void apply_tell_aftermath(struct apply *a);
 /* ---- apply_follow.c ---- */
 
 struct followed {
-    int code;          /* for the exit */
+    int code;          /* the exit code */
     bool wants_revert; /* a host has refused the current version after its write */
     bool has_no_host;  /* the version changes known hosts, and none of them runs */
 };
@@ -443,12 +485,14 @@ void apply_sweep_rollouts(struct apply *a);
 
 /* ---- apply_steps.c ---- */
 
-/* Tests the change set on the hosts, and writes it. Without a failure, see `verdict`. */
+/* Tests the change set on the hosts, and writes it. If it returns 0, `verdict` says whether the
+ * version was refused or overtaken. */
 int apply_act(struct apply *a);
 
 /* ---- apply_run.c ---- */
 
-/* Runs an apply or a rollback. Returns the exit code. ret_json NULL: prints the result. */
+/* Runs an apply or a rollback, and returns the exit code. Sets *ret_json to the result, or
+ * prints the result if ret_json is NULL. */
 int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret_json);
 /* Ends a command with wrong flags like any other failed apply. Returns the exit code. */
 int apply_refuse_options(struct cli *cli, const struct apply_options *options, const char *error);

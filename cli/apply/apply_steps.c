@@ -13,7 +13,7 @@
 #include "change_rows.h"
 #include "outcomes.h"
 
-enum { STEPS_END = ROLLBACK_STAYS + 1 }; /* no failure; `verdict` says more */
+enum { STEPS_END = ROLLBACK_STAYS + 1 }; /* the steps end without an error; `verdict` says why */
 enum { RETRY_MS = 250 };
 
 static int end_with(struct apply *a, enum apply_verdict verdict)
@@ -56,8 +56,9 @@ static int confirm_signing(struct apply *a)
     return r;
 }
 
-/* A rollback with a number asks only in doubt. The signer of a former signer's version has read all
- * of it. */
+/* Returns whether the command must ask before it writes. An apply asks unless --yes is given. A
+ * rollback asks a person if it has no number, if it has doubts, or if an earlier run has asked.
+ * Doubts do not count for a former signer's version, since the person has just read all of it. */
 static bool must_ask(const struct apply *a)
 {
     const bool has_doubts = a->change.back.is_doubtful && !a->change.signing.is_of_former_signer;
@@ -87,7 +88,8 @@ static int sign(struct apply *a)
     return r != 0 ? -EINVAL : 0;
 }
 
-/* The hosts keep the proposal of an open plan, and would not install it. */
+/* Signs the version `for apply` after the yes. The open plan must end first, since the hosts
+ * keep its proposal, whose statement lets them install nothing. */
 static int sign_after_consent(struct apply *a)
 {
     if (!a->change.signing.is_on || a->signature.statement.purpose == STATEMENT_FOR_APPLY) {
@@ -115,7 +117,8 @@ static int spare_secrets(struct apply *a)
         "for the time of the plan, add --yes");
 }
 
-/* The plan itself would reveal the secret, so no host is asked. */
+/* On etcd, the plan itself could reveal a secret through the history. So this cause stops the
+ * apply before any host is asked. */
 static int spare_history(struct apply *a)
 {
     for (size_t i = 0; i < a->change.n_stops; i++) {
@@ -151,7 +154,8 @@ static int confirm_grants(struct apply *a)
     return apply_confirm(a, "Allow this, so that they can test the version");
 }
 
-/* The hosts read the keys of the plan themselves. Without the permission, the plan fails. */
+/* Gives the groups their new permissions before the plan, after a question if needed. The hosts
+ * read the proposed keys themselves, so they cannot test the version without them. */
 static int grant_for_plan(struct apply *a)
 {
     const bool may_grant =
@@ -186,7 +190,7 @@ static int check_overtaken(struct apply *a)
     int r;
 
     read_list_add(&reads, VERSIONS_LOG);
-    read_list_add(&reads, VERSIONS_HEAD); /* for the note of this apply */
+    read_list_add(&reads, VERSIONS_HEAD); /* the record of an unwritten apply needs this key */
     rpc_read_ahead(a->cli->rpc, &reads);
     r = apply_is_overtaken(a, &is_overtaken);
     return is_overtaken ? end_with(a, APPLY_IS_OVERTAKEN) : r;
@@ -286,7 +290,8 @@ static int write_first(struct apply *a)
     return STEPS_END;
 }
 
-/* Until the write, since this command may be killed. */
+/* Records the apply as interrupted, in case this command is killed. The write of the version
+ * deletes that record. */
 static int note_start(struct apply *a)
 {
     apply_note_unwritten(a, VERSION_INTERRUPTED);
@@ -347,7 +352,7 @@ static const struct step {
     {sign_after_consent, NULL},
     {apply_step_in_again, may_have_lost_lock},
     {find_touched, NULL},
-    {write_first, writes_first}, /* and --write-first here */
+    {write_first, writes_first}, /* an apply with --write-first ends here */
     {note_start, NULL},
     {apply_mark_secrets, NULL},
     {take_turns, NULL},

@@ -27,7 +27,8 @@ static bool starts_units(const struct apply *a, const char *host, const char *se
     return false;
 }
 
-/* The second text comes from systemctl. */
+/* Returns whether the failure says that a unit is missing. The agent gives the first text, and
+ * systemctl the second. */
 static bool lacks_unit(const struct turn_row *failure)
 {
     _cleanup_free_ char *said = xasprintf("%s\n%s", failure->reason, failure->output);
@@ -35,7 +36,8 @@ static bool lacks_unit(const struct turn_row *failure)
     return strstr(said, UNIT_IS_MISSING_TEXT) != NULL || strstr(said, ".service not found") != NULL;
 }
 
-/* A reload cannot start a program that has never had its files. */
+/* Returns whether to advise --write-first: a reload cannot start a program that has never had
+ * its files. */
 static bool may_need_files_first(
     const struct apply *a, const struct apply_host *h, const struct turn_row *failure)
 {
@@ -61,7 +63,8 @@ static bool has_waiting_neighbours(const struct apply *a, const struct apply_hos
     return false;
 }
 
-/* The host has failed without any failed command: it was silent, busy or denied, or has left. */
+/* Returns whether the host has failed without any failed command: it was silent, busy or denied,
+ * or has left. */
 static bool has_no_verdict(const struct apply *a, const char *host)
 {
     const struct turn_row *failure = turn_rows_failure(&a->result.turns, host);
@@ -132,7 +135,7 @@ static void explain_hosts(struct apply *a)
     }
 }
 
-/* The caller's. */
+/* Returns the names of the hosts that have dropped out, as a text that the caller frees. */
 static char *name_dropped_hosts(const struct apply *a)
 {
     json_auto_t *names = json_array();

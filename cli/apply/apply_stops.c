@@ -4,7 +4,7 @@
 #include "apply_state.h"
 #include "site_jobs.h"
 
-enum { CAUSES_SHOWN_MAX = 20 }; /* of each kind */
+enum { CAUSES_SHOWN_MAX = 20 }; /* so many causes of each kind are printed */
 
 /* ---- further causes ---- */
 
@@ -12,7 +12,7 @@ enum { CAUSES_SHOWN_MAX = 20 }; /* of each kind */
 struct hazard_tally {
     struct hazard *distinct;
     size_t n;
-    json_t *hosts; /* by id_of */
+    json_t *hosts; /* the hosts with each hazard, by the result of id_of */
 };
 
 static void hazard_tally_deinit(struct hazard_tally *t)
@@ -38,7 +38,9 @@ static void tally_add(struct hazard_tally *t, const struct hazard *h, const char
     names_add(t->hosts, id, host);
 }
 
-/* The answer is newer than the record, and knows whether the version mends the file. */
+/* Returns whether the host's answer has compared the files of this service. Its hazards then
+ * replace those in the record, since the answer is newer, and knows whether the version fixes
+ * the file. */
 static bool has_compared(const struct plan_host *h, const char *service)
 {
     for (size_t i = 0; h != NULL && i < h->answer.n_lines; i++) {
@@ -65,7 +67,8 @@ static void tally_record(struct hazard_tally *t, struct apply *a, const struct h
     for (size_t i = 0; i < host->hazards.n; i++) {
         struct hazard h = host->hazards.all[i];
 
-        h.is_old = true; /* whatever a stolen host may write */
+        /* A hazard in a record never stops an apply, whatever a stolen host may write. */
+        h.is_old = true;
         if (!has_compared(plan_answers_find(&a->answers, host->name), h.service)) {
             tally_add(t, &h, host->name);
         }
@@ -165,7 +168,7 @@ static void append_remedy(const char *remedy, struct strbuf *out)
     }
 }
 
-/* Causes in a row share their remedy. */
+/* Appends the causes of this kind. Consecutive causes with the same remedy print it only once. */
 static void append_kind(struct apply *a, enum stop_kind kind, struct strbuf *out)
 {
     const char *remedy = NULL;
@@ -197,7 +200,7 @@ static void append_kind(struct apply *a, enum stop_kind kind, struct strbuf *out
 static void name_stop(struct apply *a, const struct stop *s, enum stop_effect effect)
 {
     _cleanup_free_ char *cause = text_escaped(bytes_str(s->cause));
-    /* The remedy for an edit is a flag of an apply. */
+    /* A rollback leaves out the remedy for a lost edit, since that is advice for an apply. */
     _cleanup_free_ char *line = a->policy.reads_directory || s->kind != STOP_LOST_EDIT
         ? xasprintf("%s. %s", cause, s->remedy)
         : xstrdup(cause);
@@ -248,7 +251,8 @@ enum stop_effect apply_tell_stops(struct apply *a)
     return a->worst_stop;
 }
 
-/* The log of versions and standard error get the first cause. */
+/* The error goes to standard error and to the log of versions. It names a single cause, and only
+ * counts several. */
 int apply_heed_stops(struct apply *a)
 {
     const json_t *first;

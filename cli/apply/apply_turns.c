@@ -12,15 +12,18 @@
 #include "table.h"
 
 enum {
-    RESULT_MS = 5 * 60 * 1000, /* at least, after `settle` */
+    /* The least time to wait for the result of a host, after its `settle`. */
+    RESULT_MS = 5 * 60 * 1000,
     TICK_MS = 250,
     CHILD_TICK_MS = 20,
     INCIDENT_LOOK_MS = 1000,
     INCIDENT_LOOK_MAX_MS = 30 * 1000,
-    INCIDENT_LOOK_SHARE = 10, /* the looks take at most a tenth of the time */
-    OVERDUE_MS = 30 * 1000,   /* then even a log names the awaited hosts */
-    PRESENCE_MS = 1000,       /* between two looks for departed hosts */
-    SILENT_MS = 5000,         /* then the output names a host that has not claimed its call */
+    /* The checks for a freeze or a put take at most a tenth of the time. */
+    INCIDENT_LOOK_SHARE = 10,
+    /* After this time, the output names the hosts that owe a confirmation. */
+    OVERDUE_MS = 30 * 1000,
+    PRESENCE_MS = 1000, /* the time between two checks for hosts that have left */
+    SILENT_MS = 5000,   /* after this time, the output names a host that has not claimed its call */
     HOSTS_PER_COLLECT_MS = 500,
     SHOW_MS = 3000, /* so long a result waits for equal results of other hosts */
 };
@@ -30,15 +33,17 @@ struct shell {
     struct apply_calls calls;
     struct gate gate;
     struct lockout lockout;
-    struct err cause; /* of the first failure of the command */
+    struct err cause; /* the error of the command's first failure */
     int rc;
-    uint64_t show_ms;       /* of the waiting rows; 0: none waits */
-    uint64_t named_bake_ms; /* the beginning of the last bake in the output */
-    uint64_t look_ms;       /* of the next look for a freeze or a put */
-    int64_t named_round;    /* its overdue hosts are in the output */
-    uint64_t named_call_ms; /* the units of hosts that were called until then are in the output */
-    uint64_t presence_ms;   /* of the next look for departed hosts */
-    uint64_t named_silence_ms; /* the silent hosts that were called until then are in the output */
+    uint64_t show_ms;       /* when to print the waiting rows; 0 if no row waits */
+    uint64_t named_bake_ms; /* when the last bake that the output has announced began */
+    uint64_t look_ms;       /* when to check for a freeze or a put again */
+    int64_t named_round;    /* the last round whose overdue hosts the output has named */
+    /* The output has named the slow units of the hosts that were called until then. */
+    uint64_t named_call_ms;
+    uint64_t presence_ms; /* when to check for hosts that have left again */
+    /* The output has named the silent hosts that were called until then. */
+    uint64_t named_silence_ms;
     bool has_named_first;
     bool has_left; /* the command no longer hears the hosts */
 };
@@ -58,7 +63,8 @@ static char *open_output(struct shell *s, struct bytes sealed)
     return strbuf_take_cstr(&shown);
 }
 
-/* People get fewer words than -o json. The reason tells the rest. */
+/* Returns the word for a result in the text output, which has fewer words than -o json. The
+ * reason tells the rest. */
 static enum report_result shown_result(enum turn_result result, const struct call_answer *answer)
 {
     switch (result) {
@@ -103,7 +109,8 @@ static void on_result(void *data, const struct apply_host *h, enum turn_result r
     if (result == RESULT_GOING_BACK && a->commit.is_unsure) {
         return; /* if the version is written, the host keeps it */
     }
-    if (result == RESULT_BACK && row.service[0] == '\0') { /* the command knows why */
+    /* The output has already said why the hosts roll back. */
+    if (result == RESULT_BACK && row.service[0] == '\0') {
         row.reason = "";
     }
     if (result == RESULT_GOING_BACK && s->has_left) {
@@ -246,7 +253,8 @@ static void name_overdue_hosts(struct shell *s)
     }
 }
 
-/* By its plan, as "restart app.service"; the caller's. NULL if there are none. */
+/* Returns what the host's plan says that it does to units, such as "restart app.service", or
+ * NULL if nothing. The caller frees the text. */
 static char *list_unit_work(const struct apply *a, const char *host)
 {
     const struct plan_host *asked = plan_answers_find(&a->answers, host);
@@ -267,7 +275,7 @@ static char *list_unit_work(const struct apply *a, const char *host)
     return json_array_size(names) > 0 ? names_brief(names) : NULL;
 }
 
-/* One host stands for its batch. */
+/* Tells the user which units a slow host is waiting for. It names only one host of a batch. */
 static void name_slow_units(struct shell *s)
 {
     enum { SLOW_MS = 10 * 1000 };
@@ -331,7 +339,8 @@ static void look_at_gate(struct shell *s)
     coordinator_gate_ended(&a->turns, status == 0);
 }
 
-/* The end of an answer may have hidden a refusal, and a compaction may have hidden both. */
+/* After a compaction, the command has missed events. A host whose answer is gone now counts as
+ * lost, since it may have refused the version before its answer expired. */
 static void take_hidden_losses(struct apply *a)
 {
     host_table_for_each (h, a->turns.all) {
@@ -369,7 +378,7 @@ static int collect_answers(struct shell *s, uint64_t deadline_ms)
     return r;
 }
 
-/* The gate or a login, which may use the terminal. */
+/* Returns whether the gate or a test login is running. Either may use the terminal. */
 static bool has_child(const struct shell *s)
 {
     return s->gate.pid != 0 || s->lockout.probe.pid != 0;
@@ -396,7 +405,8 @@ static int take_news(struct shell *s)
     return r;
 }
 
-/* After a failed guard, or a lost link. */
+/* Reads answers until the command has seen all that the store has. This follows a failed guard
+ * or a lost link. */
 static int catch_up(struct shell *s)
 {
     struct apply *a = s->a;
@@ -509,7 +519,8 @@ static bool brings_files(struct host_list hosts)
     return false;
 }
 
-/* The last round follows, unless a host has joined. */
+/* Does the work before the last round of confirmations: uploads large parts, and admits the
+ * hosts that have joined or returned. */
 static int recount(struct shell *s)
 {
     bool has_uploaded;
@@ -601,7 +612,9 @@ static int work(struct shell *s, struct coordinator_action action)
     }
 }
 
-/* The first failure calls the hosts off. If that fails too, only the end of the plan is left. */
+/* Handles an error of the command. A lost link that may return is only waited for. After any
+ * other first error, the hosts are called off. If the store is lost for good, or a second error
+ * comes, the command leaves, and the hosts roll back when the plan ends. */
 static void take_failure(struct shell *s, int r)
 {
     struct apply *a = s->a;
@@ -624,7 +637,7 @@ static void take_failure(struct shell *s, int r)
     }
 }
 
-/* r: the outcome of the last work. */
+/* Returns whether the command may have missed answers. `r` is the result of the last work. */
 static bool must_catch_up(const struct apply *a, int r)
 {
     if (a->turns.phase == PHASE_WRITTEN || a->plan.number == 0) {
@@ -666,7 +679,8 @@ static void run(struct shell *s)
         }
         r = work(s, action);
         if (must_catch_up(s->a, r)) {
-            r = catch_up(s); /* before any deadline counts, and any further host is called */
+            /* Catch up before any deadline counts, and before any further host is called. */
+            r = catch_up(s);
         }
         if (r != 0) {
             take_failure(s, r);
@@ -704,7 +718,8 @@ static struct coordinator_rules rules_of(struct apply *a)
     return rules;
 }
 
-/* A bake may outlast the certificate of a login. Returns NULL for any other certificate. */
+/* Starts to renew the certificate of the user's login, since a bake may outlast it. Returns NULL
+ * without a bake, or for any other certificate. */
 static struct credentials_renewer *renew_login(struct apply *a)
 {
     struct cli *cli = a->cli;

@@ -1,8 +1,9 @@
-/* The waves of an apply, as the options set them, and as they would go if no host failed. */
+/* Finds the rules for the waves in site.conf and the flags, and shows the waves as they would go
+ * if no host failed. */
 #include "apply_state.h"
 #include "table.h"
 
-enum { WAVES_SHOWN_MAX = 30 }; /* -o json has all */
+enum { WAVES_SHOWN_MAX = 30 }; /* the text shows so many waves, and -o json has all */
 
 struct wave_rules apply_wave_rules(const struct apply *a)
 {
@@ -20,7 +21,7 @@ struct wave_rules apply_wave_rules(const struct apply *a)
 
 /* ---- the preview ---- */
 
-/* The wave 0 has the canaries. */
+/* Adds the host to its wave in the array. The canaries are wave 0. */
 static void add_to_wave(json_t *waves, const struct apply_host *h)
 {
     json_t *wave;
@@ -36,7 +37,8 @@ static void add_to_wave(json_t *waves, const struct apply_host *h)
     }
 }
 
-/* Returns the waves, the caller's. */
+/* Runs a coordinator on a copy of the hosts, and returns the waves as an array that the caller
+ * owns. */
 static json_t *foresee(const struct apply *a, uint64_t *ret_ms)
 {
     const struct host_table all = a->turns.all;

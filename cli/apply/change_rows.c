@@ -31,7 +31,8 @@ static void add_empty_rosters(
     }
 }
 
-/* These lines go on in the new version, and rest on the store's word. */
+/* Shows the signer the group's list of given-up files if no trusted version has it. The new
+ * version carries these lines on, and they rest on the store's word. */
 static void add_adopted_rules(
     const struct changeset *c, const struct site_group *g, struct strbuf *text)
 {
@@ -179,7 +180,8 @@ static void add_values(const struct changeset *c, enum row_form form, struct app
         }
     }
     list_diff_end(&lists);
-    if (to->text.len == 0) { /* other rows mostly explain a new shape, or a new list */
+    /* Show derived keys only if there is no other row, since other rows mostly explain them. */
+    if (to->text.len == 0) {
         strbuf_append_bytes(&to->text, strbuf_bytes(&derived));
     }
 }
@@ -199,7 +201,8 @@ static bool announces(const char *key)
     return bytes_starts_with(bytes_str(key), BYTES_LITERAL(CATALOG_ANNOUNCE));
 }
 
-/* The key, or the name of the catalog service; the caller's. */
+/* Returns the key, or the name of the catalog service for a permission to announce. The caller
+ * frees it. */
 static char *subject_of(const char *key)
 {
     if (!announces(key)) {

@@ -30,7 +30,8 @@ static bool is_in_any(const struct apply_host *h, const json_t *groups)
     return false;
 }
 
-/* Only the hosts of the changed groups do the same work, so only they are fit for a comparison. */
+/* Lists the hosts with the version, and the other hosts of their groups. Only these do the same
+ * work, so only they are fit for a comparison. */
 static void list_hosts(struct host_table all, struct strbuf *changed, struct strbuf *unchanged)
 {
     json_auto_t *groups = json_object();

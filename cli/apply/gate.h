@@ -1,4 +1,6 @@
-/* Runs the command of --gate beside the waiting of `decree apply`. */
+/* The gate is the user's own test of a version, given with --gate, such as a query of the error
+ * rate. It runs after canaries and waves, and any exit code but 0 stops the apply. It runs as a
+ * child process, so the command keeps reading the answers of the hosts meanwhile. */
 #ifndef DECREE_CLI_GATE_H
 #define DECREE_CLI_GATE_H
 
@@ -7,18 +9,18 @@
 #include "coordinator.h"
 #include "err.h"
 
-/* Begin with the first two members. */
+/* Set `command` and `version`, and leave the other members zero. */
 struct gate {
     const char *command;
     int64_t version;
 
     pid_t pid;       /* 0: it does not run */
-    char *directory; /* owned; of the lists of hosts, or NULL */
+    char *directory; /* the directory with the lists of hosts, or NULL; owned */
 };
 
-/* Runs it under /bin/sh, with the variables of docs/reference/apply.md. It has the terminal, so it
- * can ask a person; its output goes to standard error. Without canaries, DECREE_CANARY stays as it
- * was. Returns 0 or -errno. */
+/* Starts the command under /bin/sh, with the variables of docs/reference/apply.md. It has the
+ * terminal, so it can ask a person; its output goes to standard error. Without canaries,
+ * DECREE_CANARY stays as it was. Returns 0 or -errno. */
 int gate_start(
     struct gate *g, const struct coordinator *c, struct host_list canaries, struct err *reterr);
 /* Returns its exit code as a shell reports it, or -1 while it runs. */

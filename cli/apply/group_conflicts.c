@@ -10,7 +10,8 @@ enum { WARNINGS_MAX = 20 };
 struct search {
     const struct changeset *c;
     const char *groups[2];
-    struct str_list named; /* the settings of this pair with a warning; of a list, its own */
+    /* The settings that have a warning for this pair of groups; a list counts as one. */
+    struct str_list named;
     size_t n_warnings;
     struct strbuf *out;
 };
@@ -30,7 +31,8 @@ static bool share_host(const struct search *x)
     return false;
 }
 
-/* The caller's. */
+/* Returns the hosts in both groups that read this setting from `a` or from `b`. The caller owns
+ * the array. */
 static json_t *list_hosts(const struct search *x, struct bytes setting, const struct tree_entry *a,
     const struct tree_entry *b)
 {

@@ -20,7 +20,8 @@ enum {
 
 /* ---- hosts ---- */
 
-/* A service with `rollout = all` changes only after the write. */
+/* Returns whether this host changes a login file in its turn. A service with `rollout = all`
+ * does not count, since it changes only after the write. */
 static bool takes_login_files(const struct apply *a, const char *name)
 {
     const struct plan_host *asked = plan_answers_find(&a->answers, name);
@@ -107,11 +108,11 @@ static int begin_login(struct lockout *l, const char *ssh_host, enum lockout_sta
     return 0;
 }
 
-/* Begins the baseline of the next SSH host that may change. Without one, a host that was chosen
- * earlier stays chosen, since it may yet take its turn.
+/* Begins the first login to the next SSH host that may change. If there is none, a host that was
+ * chosen earlier stays chosen, since it may yet take its turn.
  *
- * Only the host itself knows its name for sure. But each login may cost a prompt, so the name of an
- * unchanged host is believed. */
+ * Only a login tells for sure which host an SSH name leads to. But each login may cost a prompt,
+ * so a name that matches an unchanged host is skipped without one. */
 static int try_next_host(struct lockout *l)
 {
     while (l->n_seen < l->ssh_hosts.n) {

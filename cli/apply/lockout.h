@@ -1,4 +1,9 @@
-/* The test that a version does not lock the operator out of SSH. */
+/* A valid sshd_config or firewall rule can lock the operator out. So an apply that changes such
+ * a file logs in to a changed host with SSH, before and after this host takes the version. For
+ * example, a version moves sshd to another port. The second login to web1 fails, and fails again
+ * 31 s later, so the apply stops and the hosts roll back.
+ *
+ * The functions with an int result return what the steps in apply_state.h return. */
 #ifndef DECREE_CLI_LOCKOUT_H
 #define DECREE_CLI_LOCKOUT_H
 
@@ -6,7 +11,7 @@
 #include "login_probe.h"
 
 enum lockout_state {
-    LOCKOUT_OVER, /* or there is nothing to test */
+    LOCKOUT_OVER, /* the test has ended, or there is nothing to test */
     LOCKOUT_AWAITS_HOST,
     LOCKOUT_BASELINE,
     LOCKOUT_FIRST_TRY,
@@ -14,26 +19,26 @@ enum lockout_state {
     LOCKOUT_LAST_TRY,
 };
 
-/* Begin with the first member. The texts are in the memory of the apply. */
+/* Set `a`, and leave the other members zero. The texts are in the memory of the apply. */
 struct lockout {
     struct apply *a;
 
     enum lockout_state state;
     struct texts ssh_hosts;
-    size_t n_seen;        /* of these; a baseline logs in to the last */
-    const char *why_not;  /* the login is untested so far */
-    const char *ssh_host; /* as the user names it */
+    size_t n_seen; /* how many of ssh_hosts were tried; a baseline logs in to the last of them */
+    const char *why_not;  /* why the login is untested so far */
+    const char *ssh_host; /* the chosen host, as the user names it for ssh */
     const char *host;     /* the same host in Decree */
     enum route_kind baseline;
     struct login_probe probe;
     uint64_t retry_ms;
 };
 
-/* Before any host takes the version: chooses an SSH host and logs in, or prints a line `untested`.
- * Outcomes as the steps of apply_state.h. */
+/* Call this before any host takes the version. It chooses an SSH host and logs in, or prints a
+ * line `untested`. */
 int lockout_begin(struct lockout *l);
-/* Call it before each step of the coordinator, which it stops if the login fails. Outcomes as
- * above. */
+/* Call this before each step of the coordinator. It advances the test, and stops the coordinator
+ * if the login fails. */
 int lockout_step(struct lockout *l);
 /* Whether the coordinator must wait for the result. */
 bool lockout_is_testing(const struct lockout *l);

@@ -1,11 +1,13 @@
-/* The files that decide whether an operator can log in to a host. */
+/* An apply tests the SSH login (lockout.h) only if it changes a file that could break it. This
+ * module knows these files: those of sshd, PAM and firewalls, and authorized keys. For example,
+ * /etc/ssh/sshd_config is one, and /etc/nginx/nginx.conf is not. */
 #ifndef DECREE_CLI_LOGIN_FILES_H
 #define DECREE_CLI_LOGIN_FILES_H
 
 #include "plan_answer.h"
 #include "site.h"
 
-/* Whether a host's answer to the plan would change such a file. */
+/* Returns whether this line of a host's answer to the plan may change such a file. */
 bool login_files_change(const struct site *site, const struct plan_line *line);
 
 #endif

@@ -1,8 +1,8 @@
-/* A member takes many edits in one call (site.proto). etcd's calls for a single edit tell why one
- * has failed, and serve etcd itself.
+/* A member takes many edits in one call (site.proto). If that call fails, or the store is etcd,
+ * each edit gets a call of its own, which also tells why it has failed.
  *
- * Only the first kind of call has a condition that turns its late copy back, so only this kind is
- * repeated after a lost reply. */
+ * The call with many edits names the revision of the roles, so the member rejects a late copy of
+ * it. Only this call is therefore repeated after a lost reply. */
 #include "role_edits.h"
 
 #include "changeset.h"
@@ -27,8 +27,8 @@ static void add_some(
     }
 }
 
-/* A host that may read "/a/" alone takes the key "/a" for missing. So the permission for the key
- * comes first, and goes last. */
+/* A host that may read only "/a/" takes the key "/a" for missing. So the permission for the key
+ * is granted before that for the prefix, and revoked after it. */
 void role_edits_add(struct role_edits *e, const char *group, struct texts keys, bool revokes)
 {
     const struct role_edit model = {.group = group, .revokes = revokes};
@@ -49,7 +49,7 @@ void role_edits_add_undo(struct role_edits *e, const struct role_edits *done)
     }
 }
 
-/* The caller's. */
+/* Returns the range of a key or a prefix, which the caller owns. */
 static json_t *range_of(const char *key)
 {
     _cleanup_strbuf_ struct strbuf end = {0};
@@ -60,7 +60,7 @@ static json_t *range_of(const char *key)
     return v3_keys(bytes_str(key), strbuf_bytes(&end));
 }
 
-/* The caller's. */
+/* Returns the request that grants or revokes this permission, which the caller owns. */
 static json_t *request_of(const struct role_edit *edit)
 {
     json_t *range = range_of(edit->key);
@@ -98,7 +98,8 @@ static int send_one(struct role_edit *edit, struct rpc *rpc, struct err *reterr)
     return r;
 }
 
-/* The edits that the member has not reached stay open. */
+/* Sends n edits in one call, and sets their states. The edits that the member has not reached
+ * stay open. */
 static int send_many(
     struct role_edit *edits, size_t n, uint64_t *auth_revision, struct rpc *rpc, struct err *reterr)
 {
@@ -130,7 +131,7 @@ int role_edits_send(
     bool sends_many = true;
     int outcome = 0;
 
-    /* The open edits are the last ones. */
+    /* All edits after the first open edit are open too, so send_many can take them in a row. */
     for (size_t i = 0; i < e->n; i++) {
         _cleanup_err_ struct err err = {0};
         struct role_edit *edit = &e->all[i];

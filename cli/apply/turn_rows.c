@@ -95,7 +95,7 @@ static void add_part(struct strbuf *line, const char *part)
     }
 }
 
-/* All that follows the names of the hosts, but for the time. */
+/* Returns all of the line that follows the names of the hosts, except the time. */
 static char *details_of(const struct turn_row *row)
 {
     struct strbuf line = {0};
@@ -113,7 +113,7 @@ static char *details_of(const struct turn_row *row)
     return strbuf_take_cstr(&line);
 }
 
-/* Equal for rows that share a line. */
+/* Returns a text that is equal for all rows that share a line. */
 static char *line_id(const struct turn_row *row)
 {
     _cleanup_free_ char *label = label_of(row), *details = details_of(row);
@@ -156,7 +156,7 @@ static void add_output(const struct turn_row *row, size_t n_hosts, struct strbuf
     }
 }
 
-/* positions: of the rows that share the line. */
+/* Appends one line for the rows at these positions. */
 static void add_line(const struct turn_rows *rows, const json_t *positions, struct strbuf *text)
 {
     const struct turn_row *first = &rows->all[json_integer_value(json_array_get(positions, 0))];

@@ -22,7 +22,7 @@ struct override {
 
 struct overrides {
     struct override *all;
-    size_t n, n_users; /* hosts with the changed value */
+    size_t n, n_users; /* n_users counts the hosts that use the changed value */
 };
 
 static void overrides_deinit(struct overrides *x)

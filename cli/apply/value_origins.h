@@ -1,4 +1,7 @@
-/* The file and the line of a changed value, and its overrides. */
+/* A changed key alone does not tell the user which file has changed it, or whether any host uses
+ * it. So each row of a value gets its file and line, and the values that override it. For
+ * example, a change in web/values.yaml gets the remark that hosts/web1.yaml overrides it on
+ * web1. */
 #ifndef DECREE_CLI_VALUE_ORIGINS_H
 #define DECREE_CLI_VALUE_ORIGINS_H
 
@@ -8,7 +11,7 @@
  * key, because site_diff_mask reads it there to hide a value that has become secret since. */
 enum row_form { ROWS_PRINTED, ROWS_STORED };
 
-/* Begin with the first two members. */
+/* Set `c` and `form`, and leave n_searches zero. */
 struct value_origins {
     const struct changeset *c;
     enum row_form form;
