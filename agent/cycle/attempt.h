@@ -13,15 +13,16 @@
  *                           REFUSING <-works- RELOADING, VERIFYING <- RESTORING
  *                         REAPPLYING <-fails-
  *
- * The previous files tell a wrong change from a service that is down. The new files are refused if
- * the service works with the previous files, or if it has worked just before the swap. Otherwise
- * they stay, since their check has passed, and later cycles repeat only the reload.
+ * The previous files tell a wrong change from an outage of the service. The new files are
+ * refused if the service works with the previous files, or if it has worked just before the
+ * swap. Otherwise they stay, since their check has passed, and later cycles repeat only the
+ * reload.
  *
  * If files of systemd change, STOPPING_UNITS precedes each state that writes them. The reload
  * starts the units again. An attempt that ends before its reload does this in STARTING_UNITS.
  *
- * The judge (agent/health) says when verify has failed. struct attempt_policy leaves some steps to
- * the caller. */
+ * The judge (agent/health) says when verify has failed. struct attempt_policy leaves some steps
+ * to the caller. */
 #ifndef DECREE_AGENT_ATTEMPT_H
 #define DECREE_AGENT_ATTEMPT_H
 
@@ -96,7 +97,7 @@ enum { ATTEMPT_RESTARTS_MAX = 4, ATTEMPT_RESTARTS_WINDOW_MS = 10 * 1000 };
  * test before the swap. */
 enum { ATTEMPT_HANGING_TEST_MS = 700 };
 
-/* What a service remembers from one attempt to the next. */
+/* The state of a service between its attempts. */
 struct attempt_memory {
     uint64_t chance; /* the state of a random generator, for the spread of retries */
     uint64_t check_took_ms;
@@ -133,8 +134,7 @@ struct attempt {
     bool is_interrupted;
     struct staged staged;
     bool is_unstarted; /* the service cannot have run yet */
-    /* The host has no earlier files or values. Even as a follower, it may get values that no
-     * canary has tested. */
+    /* The host has no earlier files or values. Even as a follower, it may get untested values. */
     bool is_newcomer;
     bool is_live_only;  /* only live keys change */
     bool follows_cycle; /* another cycle for the same values has just ended */
@@ -176,15 +176,14 @@ struct attempt_step {
 /* Begins the attempt, and puts its first work into s->action. */
 void attempt_start(const struct attempt_step *s);
 /* Handles an event of the cycle, and puts the next work into s->action. The cycle must update
- * a->turn and a->stop first. has_news says that newer values are waiting. */
+ * a->turn and a->stop first. has_news is true if newer values are waiting. */
 void attempt_step(const struct attempt_step *s, bool has_news);
 void attempt_deinit(struct attempt *a);
 
 /* Returns whether the check failed before the swap without reading the new files. Then the cause
  * lies with the host and may go away, so the failure must not hold the change for other hosts. */
 bool attempt_check_fails_anyway(const struct attempt *a);
-/* Returns how long a change must wait so that its restart stays within systemd's start limit, or
- * 0. */
+/* Returns how long a change must wait to keep its restart within systemd's start limit, or 0. */
 uint64_t attempt_restart_wait_ms(const struct attempt_memory *m, const struct cycle_facts *f);
 /* Returns the pause before the next retry, with random jitter. */
 uint64_t attempt_backoff_ms(struct attempt_memory *m, const struct backoff *b, unsigned failures);

@@ -29,8 +29,8 @@ uint64_t attempt_baseline_timeout_ms(const struct attempt_step *s, enum sign_id 
     return is_cut_short(s, id, s->facts->now_ms) ? MIN(ms, (uint64_t)ATTEMPT_HANGING_TEST_MS) : ms;
 }
 
-/* Tells the monitor whether the test hangs. A run that hit a shortened timeout is not reported,
- * since the test may only be slow. */
+/* Tells the monitor whether the test hangs. A timeout of a shortened run is not reported, since
+ * the test may only be slow. */
 static void note_hang(const struct attempt_step *s, enum sign_id id)
 {
     const bool timed_out = s->event->command.timed_out;
@@ -80,15 +80,15 @@ static void swap_with_health(const struct attempt_step *s, bool is_up)
 }
 
 /* Returns whether the agent restarted in the middle of its turn as a canary. A canary was
- * healthy when it was chosen, so a pending reload can only come from that turn. A health test
- * may then fail because of the change itself. */
+ * healthy when it was chosen, so a pending reload can only come from the interrupted turn. A
+ * health test may then fail because of the change itself. */
 static bool is_turn_cut(const struct attempt *a)
 {
     return a->staged.needs_reload && a->role == ROLE_CANARY && a->staged.was_taken;
 }
 
-/* Returns whether the service may run files that were never verified. A failing instance then
- * does not show that the service was down before the change. */
+/* Returns whether the service may run unverified files. A failing instance then does not show
+ * that the service was down before the change. */
 static bool runs_untested_files(const struct attempt_step *s)
 {
     if (s->a->role == ROLE_REFUSER) {
@@ -107,8 +107,8 @@ static bool needs_health(const struct attempt_step *s)
     return !s->a->is_unstarted || s->facts->has_verify;
 }
 
-/* A change of live keys may ignore a verify that fails already. The first files of a service
- * never do: they must pass. */
+/* A change of live keys may ignore an already failing verify. The first files of a service never
+ * do: they must pass. */
 static bool may_skip_verify(const struct attempt *a)
 {
     return a->is_live_only && !a->staged.is_first && a->staged.revision != 0;
@@ -142,8 +142,8 @@ void attempt_find_baseline(const struct attempt_step *s)
 }
 
 /* The new verify may fail only because the new files are not in place yet. Returns whether to
- * repeat the baseline with the previous definition. A follower skips this if that definition has
- * no verify, since its canary has tested the new verify. */
+ * repeat the baseline with the previous definition. A follower skips this if the previous
+ * definition has no verify, since its canary has tested the new verify. */
 static bool needs_former(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;

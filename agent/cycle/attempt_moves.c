@@ -64,8 +64,8 @@ void attempt_wait_in(const struct attempt_step *s, enum attempt_state state, uin
     s->a->deadline_ms = s->facts->now_ms + ms;
 }
 
-/* Ends the attempt, but first starts any units that it has stopped. If the attempt is
- * interrupted or abandoned, the rollback or the next agent starts them. */
+/* Ends the attempt, but first restarts its stopped units. If the attempt is interrupted or
+ * abandoned, the rollback or the next agent starts them. */
 void attempt_finish(const struct attempt_step *s, enum attempt_end how)
 {
     struct attempt *a = s->a;
@@ -172,8 +172,8 @@ void attempt_start_test(const struct attempt_step *s, enum attempt_state state, 
     s->a->verify.run_began_ms = s->facts->now_ms;
 }
 
-/* A change of live keys does not start a unit that somebody has stopped. This does not apply to
- * a service that has never run, or has lost its files in a reboot: nobody has stopped it. */
+/* A change of live keys does not start a deliberately stopped unit. This does not apply to a
+ * service that has never run, or has lost its files in a reboot: nobody has stopped it. */
 bool attempt_only_follows_live_keys(const struct attempt *a)
 {
     return a->is_live_only && a->staged.was_taken && !a->staged.is_first;

@@ -1,6 +1,6 @@
-/* Declares the functions that the files of an attempt (attempt.h) share. To avoid circular
- * calls, the phases are listed from the last to the first, and each file calls only the files
- * above it. attempt_events.c calls them all.
+/* Declares the internal functions of an attempt (attempt.h). To avoid circular calls, the phases
+ * are listed from the last to the first, and each file calls only the files above it.
+ * attempt_events.c calls them all.
  *
  * A function attempt_after_X handles the EVENT_DONE of the work X. For example,
  * attempt_after_reload starts verify after a good reload, and begins the verdict after a failed
@@ -16,8 +16,8 @@ void attempt_move(const struct attempt_step *s, enum attempt_state to, enum cycl
 void attempt_wait_in(const struct attempt_step *s, enum attempt_state state, uint64_t ms);
 void attempt_finish(const struct attempt_step *s, enum attempt_end how);
 void attempt_fail(const struct attempt_step *s, enum service_state state, const char *summary);
-/* Starts a job that writes files, after stopping units if necessary. `state` is
- * ATTEMPT_SWAPPING, ATTEMPT_RESTORING or ATTEMPT_REAPPLYING. */
+/* Starts writing files, after stopping units if necessary. `state` is ATTEMPT_SWAPPING,
+ * ATTEMPT_RESTORING or ATTEMPT_REAPPLYING. */
 void attempt_write(const struct attempt_step *s, enum attempt_state state);
 void attempt_after_stop(const struct attempt_step *s);
 /* Returns false for an attempt that only reloads. */
@@ -27,7 +27,7 @@ void attempt_show_progress(
     const struct attempt_step *s, enum service_state state, const char *text);
 /* Returns whether the next verify is the verify of the previous definition. */
 bool attempt_uses_former(const struct attempt *a);
-/* Returns whether a verify applies to the files that are in place now. */
+/* Returns whether a verify applies to the installed files. */
 bool attempt_has_verify(const struct attempt_step *s);
 uint64_t attempt_verify_timeout_ms(const struct attempt_step *s);
 void attempt_start_test(

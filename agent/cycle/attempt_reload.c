@@ -5,7 +5,7 @@
 
 enum { YIELD_MS = 2000 };
 
-/* A removed service may fail to reload because its files are gone, so that failure is ignored. */
+/* A removed service may fail to reload because its files are gone, so the failure is ignored. */
 static bool ignores_reload(const struct attempt_step *s)
 {
     return s->facts->is_retired && s->a->files != FILES_BACK;
@@ -36,7 +36,7 @@ static bool is_rollback(const struct attempt_step *s)
                                 : s->a->files == FILES_BACK && !s->a->is_live_only;
 }
 
-/* Returns whether the reload has reached the program. If the reload found a stopped unit, that
+/* Returns whether the reload has reached the program. If the reload found a stopped unit, the
  * unit may be only an exporter beside the program. For live keys, a health test that passed just
  * before shows that the program runs. */
 static bool has_reached_program(const struct attempt_step *s)
@@ -57,8 +57,8 @@ void attempt_after_reload(const struct attempt_step *s)
     const bool is_spared = attempt_only_follows_live_keys(a) && a->files != FILES_BACK;
 
     a->is_unproven = !has_reached_program(s);
-    /* Crashes up to now belong to the process that ran before this reload, so they must not
-     * count against the files that are in place now. */
+    /* Crashes up to now belong to the process from before this reload, so they must not count
+     * against the installed files. */
     if (is_rollback(s) || (a->was_crashing && !a->is_live_only)) {
         judge_forget_crashes(&s->monitor->judge);
     }

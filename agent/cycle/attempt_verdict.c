@@ -1,5 +1,5 @@
-/* The last phase: the new files stay, or are rolled back. How the service works with its previous
- * files then tells a wrong change from a service that is down. */
+/* The last phase: the new files stay, or are rolled back. How the service works with its
+ * previous files then tells a wrong change from an outage of the service. */
 #include <inttypes.h>
 
 #include "attempt_phases.h"
@@ -111,9 +111,9 @@ static bool may_be_cause(const struct attempt_step *s, bool is_judged)
     return attempt_blames_change(a) || (is_judged && !a->staged.is_first);
 }
 
-/* Decides what follows a failed reload or verify. is_judged is false if the reload timed out or
- * gave no result. That does not prove the files wrong, but a service that was up still rolls
- * back, since the reload may hang on the next host too. */
+/* Chooses the step after a failed reload or verify. is_judged is false if the reload timed out
+ * or gave no result. This does not prove the files wrong, but a previously healthy service still
+ * rolls back, since the reload may hang on the next host too. */
 void attempt_conclude_failing(const struct attempt_step *s, bool is_judged)
 {
     const struct attempt *a = s->a;

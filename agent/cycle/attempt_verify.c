@@ -170,8 +170,8 @@ static bool is_excused(const struct attempt_step *s, enum sign_id id)
     return id == SIGN_VERIFY ? s->facts->excuses.verify : s->facts->excuses.instance;
 }
 
-/* A test whose failure is excused is still retried until its timeout, so that the next host does
- * not restart before this host serves again. */
+/* An excused test is still retried until its timeout, so that the next host does not restart
+ * before this host serves again. */
 static bool has_had_its_time(const struct attempt_step *s, enum sign_id id)
 {
     return s->event->command.is_final ||

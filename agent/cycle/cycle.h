@@ -1,10 +1,10 @@
-/* Keeps the files of a service equal to what its templates and the store's values give. The
- * cycle decides when to render, whether to wait for other hosts, and when to retry. It does no
- * I/O: events and facts go in, and an action comes out. agent/runner does the work on a host,
- * and tests/fleet in a simulation.
+/* Keeps the files of a service in line with its templates and the store's values. The cycle
+ * decides when to render, whether to wait for other hosts, and when to retry. It does no I/O:
+ * events and facts go in, and an action comes out. agent/runner does the work on a host, and
+ * tests/fleet in a simulation.
  *
  * Example: a put changes /lb/timeout. After EVENT_WAKE and the quiet time, the cycle asks for
- * WORK_READ, WORK_RENDER and WORK_STAGE. If the files differ, an attempt installs them. One such
+ * WORK_READ, WORK_RENDER and WORK_STAGE. If the files differ, an attempt installs them. Such a
  * pass, from the read to its outcome, is a round.
  *
  *     IDLE -> QUIET -> READING -> RENDERING -> STAGING -> ATTEMPTING -> IDLE, or BACKOFF
@@ -13,8 +13,8 @@
  *                                               ASKING
  *
  * In a rollout, STAGING only compares at first, and ASKING waits for the turn of this host. The
- * rendered files wait in memory, so the host takes exactly the values for which it has asked. All
- * news during a cycle cause a single further cycle.
+ * rendered files wait in memory, so the host takes exactly the values for which it has asked.
+ * All news during a cycle cause a single further cycle.
  *
  * A tryout halts the cycle, saves its status and values, and lets it go on with other inputs
  * (agent/turn/tryout.h). */
@@ -26,7 +26,7 @@
 
 enum cycle_state {
     CYCLE_IDLE,
-    CYCLE_BACKOFF, /* waits to retry after a failure that may be temporary */
+    CYCLE_BACKOFF, /* waits to retry after a possibly temporary failure */
     CYCLE_QUIET,   /* waits briefly, since more changes may follow */
     CYCLE_READING,
     CYCLE_RENDERING,
@@ -36,7 +36,7 @@ enum cycle_state {
     CYCLE_STOPPED,
 };
 
-/* What has happened since the cycle last read the values. */
+/* The events since the cycle last read the values. */
 struct cycle_news {
     bool is_dirty;
     bool has_other;       /* more than live keys may have changed */
@@ -44,7 +44,7 @@ struct cycle_news {
     bool is_look;         /* no key has changed; the round only looks for edited files */
 };
 
-/* The state of one round, from the read of the values to the outcome. It owns its references. */
+/* The state of a round, from the read of the values to the outcome. It owns its references. */
 struct cycle_round {
     unsigned omits;        /* the kinds of keys that keep their installed values (cycle_values.h) */
     struct inputs *past;   /* earlier values that the round takes, or NULL */
@@ -71,8 +71,8 @@ struct cycle_status {
 
 enum halt { HALT_NONE, HALT_AFTER_ROUND, HALT_AT_ONCE };
 
-/* The status and the values that belong to the stored version. They are saved here while a
- * tryout runs the cycle with proposed values. */
+/* The status and the values of the stored version. They are saved here while a tryout runs the
+ * cycle with proposed values. */
 struct cycle_aside {
     bool is_set;
     struct cycle_status status;
@@ -111,7 +111,7 @@ void cycle_deinit(struct cycle *c);
 /* Frees the round and its attempt. Only agent/cycle calls this. */
 void cycle_release_round(struct cycle *c);
 
-/* Handles one event. Returns the notices to handle and the work to start. */
+/* Handles an event. Returns the notices to handle and the work to start. */
 struct cycle_action cycle_step(
     struct cycle *c, const struct cycle_facts *facts, const struct cycle_event *event);
 /* Returns the time at which the caller must send EVENT_TIMER, or 0 for never. Ask after each
@@ -163,7 +163,7 @@ bool cycle_is_at_rest(const struct cycle *c);
 /* Returns whether a halt is complete: the cycle has no work, and begins none before
  * cycle_resume. */
 bool cycle_is_halted(const struct cycle *c);
-/* Returns the facts that the health monitor needs in the cycle's current state. */
+/* Returns the facts for the health monitor in the cycle's current state. */
 struct monitor_facts cycle_monitor_facts(const struct cycle *c, const struct cycle_facts *f);
 /* Returns whether the cycle is rendering, staging, checking, swapping or restoring files. */
 bool cycle_is_writing(const struct cycle *c);

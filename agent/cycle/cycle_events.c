@@ -55,8 +55,8 @@ static void step_asking(struct round_step *s, enum cycle_event_kind kind)
         c->values.tried = kind == EVENT_TIMER ? 0 : c->values.tried;
         round_begin_again(s);
     } else if (kind == EVENT_CLAIM && !c->attempt.staged.is_refused) {
-        /* Files that were refused before are not staged early: there is nothing to check, and
-         * their verdict needs the turn. */
+        /* Previously refused files are not staged early: there is nothing to check, and their
+         * verdict needs the turn. */
         c->attempt.turn = TURN_CLAIMED;
         round_stage_in_turn(s);
     } else if (kind == EVENT_GO) {
@@ -94,7 +94,7 @@ static bool brings_news(const struct round_step *s, enum cycle_event_kind kind)
 }
 
 /* Records the effects of an event that are the same in every state: stops, halts and news.
- * Returns the kind of event that the current state must handle. */
+ * Returns the kind of event for the current state. */
 static enum cycle_event_kind note(struct round_step *s)
 {
     struct cycle *c = s->c;

@@ -36,8 +36,7 @@ struct sign_facts {
     uint64_t interval_ms; /* the longest time between two runs at rest; 0: there are none */
 };
 
-/* What the cycle must know about the service and the host at the moment of an event. The cycle
- * keeps no copy. */
+/* The facts about the service and the host at the moment of an event. The cycle keeps no copy. */
 struct cycle_facts {
     uint64_t now_ms;
     const char *host, *service, *cohort;
@@ -55,7 +54,7 @@ struct cycle_facts {
     /* Whether the previous definition from the store is still known. It is kept until the new
      * verify has passed. */
     bool has_former;
-    uint64_t former_verify_timeout_ms; /* 0 if that definition has no verify */
+    uint64_t former_verify_timeout_ms; /* 0 if the previous definition has no verify */
     bool is_retired; /* the service only removes its files, even if its reload fails */
 
     struct attempt_policy policy;
@@ -169,7 +168,7 @@ struct cycle_event {
     struct {
         /* some checks have not seen the new files, and must run after the swap */
         bool has_late_checks;
-        bool is_undecided; /* such a check fails with the present files */
+        bool is_undecided; /* a check has failed in the trial without reading the new files */
         /* no trial is possible, and the files for {{.src}} could not be written */
         bool is_unwritten;
         bool is_empty; /* each changed file of a set is left out */
@@ -209,7 +208,7 @@ enum cycle_notice {
     NOTICE_NUDGE = 1 << 12,    /* call rollout_wake, so that the rollout answers */
     NOTICE_STATUS = 1 << 13,   /* cycle_status has changed */
     NOTICE_RECHECK = 1 << 14,  /* run the monitor's health test, beside any work */
-    /* send EVENT_OBSOLETE if the newest values give other files than those being checked */
+    /* send EVENT_OBSOLETE if the newest values give other files than the checked files */
     NOTICE_REVIEW = 1 << 15,
     NOTICE_EXCUSED = 1 << 16, /* report attempt.failure; the files stay */
 };

@@ -108,7 +108,7 @@ void cycle_put_aside(struct cycle *c)
 }
 
 /* The kept values get the version's revision. Otherwise the rollout could send the host back to
- * the values of a put that came during the apply. */
+ * the values of a put made during the apply. */
 void cycle_keep_values(struct cycle *c, int64_t revision)
 {
     struct cycle_values *own = &c->aside.values;

@@ -136,8 +136,8 @@ bool cycle_values_are_proven(
     if (proof == NULL || is_of_other_store(v) || has_version_already(v, proof)) {
         return false;
     }
-    /* The proof must cover every shared key, even a key that the files have already: its put may
-     * not have been tested together with the version. */
+    /* The proof must cover every shared key, even if the files have its value already: its put
+     * may not have been tested together with the version. */
     for (struct input_pair p = {0}; inputs_next(v->kept, wanted, &p);) {
         if (input_of(&p)->kind == INPUT_SHARED &&
             !version_proof_covers(

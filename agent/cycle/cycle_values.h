@@ -3,8 +3,8 @@
  *
  * Keys are of three kinds (enum input_kind). A change of a shared key needs a canary. Live keys,
  * such as a list of backends, and the own keys of this host need none. Usually a round renders
- * the newest values of all keys. If that change fails, or must wait, each kind gets a round of
- * its own, in which the other kinds keep their installed values.
+ * the newest values of all keys. If the whole change fails, or must wait, each kind gets a round
+ * of its own, in which the other kinds keep their installed values.
  *
  * Example: /lb/timeout is shared, and waits for its canary. Meanwhile a backend dies. The next
  * round renders the old timeout with the new backends, so the proxy drops the dead backend at
@@ -65,7 +65,7 @@ bool cycle_values_are_live_only(const struct cycle_values *v, const struct cycle
 bool cycle_values_keep(struct cycle_values *v, struct inputs *next);
 
 /* Returns whether the canaries of a version have tested each shared key as it is in `wanted`.
- * Returns false if `proof` is NULL, or if the host has taken that version already. */
+ * Returns false if `proof` is NULL, or if the host has taken the version already. */
 bool cycle_values_are_proven(
     const struct cycle_values *v, const struct version_proof *proof, const struct inputs *wanted);
 

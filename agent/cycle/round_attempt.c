@@ -22,7 +22,9 @@ static void after_attempt_step(struct round_step *s)
         round_show(s, a->progress.state, &a->progress.reason);
     }
     if (a->files != FILES_PRESENT || a->has_reloaded) {
-        /* A stream of changes must not put off the runs that measure an outage. */
+        /* New files or a reload make the monitor test the service again. If this round may have
+         * missed an outage, the monitor treats it as a doubt, so a stream of changes cannot keep
+         * postponing its tests. */
         const bool may_miss_outage = a->skips_verify || (a->is_live_only && s->facts->has_pages);
 
         round_call_monitor(s, may_miss_outage ? monitor_doubt : monitor_hurry);
@@ -80,7 +82,7 @@ static void leave_files(struct round_step *s, enum service_state state)
     }
     s->action.notices |= round_conclude(s->c, s->facts, &outcome);
     if (state == SERVICE_EDITED && s->c->round.omits == 0) {
-        /* The new definition is installed, except for the files that were edited by hand. */
+        /* The new definition is installed, except for the manually edited files. */
         s->c->status.is_redefined = s->facts->is_redefined;
     }
     round_rest(s, &outcome);

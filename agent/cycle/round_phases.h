@@ -1,6 +1,6 @@
-/* Declares the functions that the files of a cycle (cycle.h) share. A round goes from the read
- * of the values to an outcome, with one file for each phase. To avoid circular calls, each file
- * calls only the files above it, and cycle_events.c calls them all.
+/* Declares the internal functions of a cycle (cycle.h). A round goes from the read of the values
+ * to an outcome, with one file for each phase. To avoid circular calls, each file calls only the
+ * files above it, and cycle_events.c calls them all.
  *
  * Example: round_after_read calls round_render, which asks for WORK_RENDER. The functions put
  * their work and notices into s->action; their only other output is the log. */

@@ -14,8 +14,7 @@ void round_render(struct round_step *s)
     s->action.is_local = omits_shared(r->omits);
 }
 
-/* Ends a round that has no values. The status stays as it is, and the next change wakes the
- * cycle. */
+/* Ends a round without values. The status stays as it is, and the next change wakes the cycle. */
 static void wait_for_values(struct round_step *s)
 {
     struct cycle *c = s->c;
@@ -131,7 +130,7 @@ void round_after_render(struct round_step *s)
     const struct cycle_event *e = s->event;
 
     /* The shrink guard ignores lines lost through live keys, which it can tell only with kept
-     * values. It never judges earlier values that the cohort has accepted. */
+     * values. It never judges the cohort's earlier, accepted values. */
     r->is_guarded = r->past == NULL && (!s->facts->has_live_keys || c->values.kept != NULL);
     if (r->wanted != NULL) {
         take_change(s);

@@ -23,8 +23,8 @@ static void wait_for_news(struct round_step *s)
     }
 }
 
-/* Waits for a version that this host has missed; only live keys pass meanwhile. The host reports
- * no values to the rollout, so it neither competes for a turn nor delays other hosts. */
+/* Waits for a missed version; only live keys pass meanwhile. The host reports no values to the
+ * rollout, so it neither competes for a turn nor delays other hosts. */
 static void await_version(struct round_step *s)
 {
     struct cycle *c = s->c;
@@ -102,7 +102,7 @@ void round_stage_in_turn(struct round_step *s)
 }
 
 /* Returns whether the pending reload of the installed files must run before the change. Without
- * verify, only that reload shows whether the service is still down. With verify, a canary needs
+ * verify, only the reload shows whether the service is still down. With verify, a canary needs
  * it after a crash in its turn, since its service runs untested files. */
 static bool must_reload_present_files(const struct round_step *s)
 {
@@ -149,7 +149,7 @@ void round_on_past(struct round_step *s)
 }
 
 /* After a restart of the agent, only the rollout's record knows that this host has refused the
- * change. Shows that refusal, and returns whether the text describes a refusal. */
+ * change. Shows the refusal, and returns whether the text describes a refusal. */
 static bool show_own_refusal(struct round_step *s, const char *refusal)
 {
     _cleanup_arena_ struct arena memory = {0};
@@ -222,7 +222,9 @@ void round_on_wait(struct round_step *s)
         if (needs_local_round(s)) {
             kinds |= INPUT_LIVE;
         }
-        if (kinds == 0 && finding_is_set(&c->status.local)) { /* the failed keys are reverted */
+        if (kinds == 0 && finding_is_set(&c->status.local)) {
+            /* The failed live or own keys have their installed values again, so clear their
+             * failure. */
             finding_clear(&c->status.local);
             s->action.notices |= NOTICE_STATUS;
         }

@@ -41,8 +41,8 @@ static bool has_tested_host(const struct cycle *c, enum service_state state)
     if (a->files != FILES_PRESENT) {
         return true;
     }
-    /* A successful round that wrote nothing still counts as a sign of health if it reloaded, or
-     * if it covered all keys. */
+    /* A successful round without a write still counts as a sign of health if it reloaded, or if
+     * it covered all keys. */
     return state == SERVICE_OK && (a->staged.needs_reload || c->round.omits == 0);
 }
 

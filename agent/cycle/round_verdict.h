@@ -8,7 +8,7 @@
 
 #include "cycle.h"
 
-/* Call this when a round ends with `outcome`; SERVICE_WAITING means that it had no values.
+/* Call this when a round ends with `outcome`; SERVICE_WAITING means a round without values.
  * Returns the bits of enum cycle_notice to add to the action. */
 unsigned round_conclude(
     struct cycle *c, const struct cycle_facts *f, const struct finding *outcome);

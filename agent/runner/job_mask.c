@@ -53,7 +53,7 @@ static void on_timer(uv_timer_t *timer)
     }
     (void)uv_timer_start(timer, on_timer, REFRESH_MS, 0);
     if (m->waiter.done == NULL) {
-        /* A refresh that is already under way will include this change too. */
+        /* A running refresh will include this change too. */
         marks_refresh(m->marks, &m->waiter, on_marks);
     }
 }

@@ -70,7 +70,7 @@ static void release(struct runner *r)
     renderer_release(&r->renderer);
 }
 
-/* Handles the notices of an action. Returns true if that gives the next event at once, in *ret. */
+/* Handles the notices of an action. Returns true if this gives the next event at once, in *ret. */
 static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
 {
     if ((notices & NOTICE_CANCEL) != 0) {

@@ -23,9 +23,8 @@
 
 struct runner;
 
-/* Selects the setups that a service asks about: those of services whose names sort before its
- * own, those of all other services, or all. The first two cover only services that take the same
- * version. */
+/* Selects services for a question about setups: the services with an earlier name, all other
+ * services, or all services. The first two cover only services with the same version. */
 enum setup_circle { SETUPS_BEFORE, SETUPS_OF_OTHERS, SETUPS_ALL };
 
 /* Shared by all runners of an agent, and borrowed. `data` is that of runner_new. */
@@ -59,7 +58,7 @@ struct runner_env {
     bool (*has_setups)(void *data); /* whether any service has a setup */
     /* Returns the definition whose instance is in the catalog, or NULL. */
     const struct service *(*announced)(void *data);
-    /* Called after each event of the cycle. has_written says that cycle_is_writing has just
+    /* Called after each event of the cycle. has_written is true if cycle_is_writing has just
      * become false. */
     void (*on_step)(void *data, bool has_written);
     void (*on_status)(void *data);
@@ -121,7 +120,7 @@ void runner_skip_journal(struct runner *r, uint64_t since_ms);
 bool runner_is_staging(const struct runner *r);
 /* Adds the files of a version that wait for the swap. They are valid until the loop runs. */
 void runner_add_to_step(const struct runner *r, struct step_files *step);
-/* Starts the checks that were waiting until all services had found their changed files. */
+/* Starts the waiting checks, once all services have found their changed files. */
 void runner_check_step(struct runner *r);
 
 /* ---- its setup ---- */
@@ -144,7 +143,7 @@ struct monitor_facts runner_monitor_facts(const struct runner *r);
 void runner_wake_monitor(struct runner *r);
 /* Calls monitor_forgive, and sets the timer anew. */
 void runner_forgive(struct runner *r);
-/* Ends an apply's watch of the service, and cancels a health test that the watch has started. */
+/* Ends an apply's watch of the service, and cancels the watch's running health test. */
 void runner_unwatch(struct runner *r);
 /* Call this when an apply begins. The next answers of the verify URLs become its baseline. */
 void runner_forget_pages(struct runner *r);
@@ -165,14 +164,13 @@ bool runner_has_waiting_put(const struct runner *r);
 const struct service *runner_installed(const struct runner *r);
 /* Returns the period in which the unit's journal explains the state of the service. */
 struct journal_span runner_journal_span(const struct runner *r);
-/* Returns the runner's feed, whose member `s` is the newest definition. */
+/* Returns the runner's feed. Its member `s` is the newest definition. */
 struct feed *runner_feed(struct runner *r);
 const struct cycle *runner_cycle(const struct runner *r);
 /* Returns the state, reason, progress and times of the service. The texts are valid until the
  * loop runs. */
 struct service_line runner_status(const struct runner *r);
-/* Returns the files with secrets that every local user can read. The list is valid until the
- * loop runs. */
+/* Returns the world-readable files with secrets. The list is valid until the loop runs. */
 struct hazards runner_exposures(const struct runner *r);
 /* Returns whether the host lacks a permission in the store for this service. The status then
  * advises FLEET_GRANT. */

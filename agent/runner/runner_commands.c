@@ -101,7 +101,7 @@ static void on_instance(struct instance_check *c, struct cycle_event result)
 }
 
 /* Many verify commands cannot run twice at once, and no command may see a half-done swap. So
- * this cancels a running verify of the monitor, and defers the work until that has ended. */
+ * this cancels a running verify of the monitor, and defers the work until the verify has ended. */
 void runner_start_alone(struct runner *r, const struct cycle_action *a)
 {
     const struct service *s = a->is_former ? r->former : r->s;
@@ -183,8 +183,8 @@ static void start_monitored_verify(struct runner *r, const struct service *s)
     const bool keeps_output =
         r->cycle.status.whole.state == SERVICE_OK || r->cycle.monitor.watch.crashes_max > 0;
 
-    /* In exec mode, the monitor's verify knows the program only while that has not started yet,
-     * so that this does not count as a failure. */
+    /* In exec mode, the monitor's verify knows the program only while the program has not
+     * started yet, so that this does not count as a failure. */
     r->signs.verify.program = program != NULL && program_is_unstarted(program) ? program : NULL;
     r->signs.verify.output_fd = keeps_output ? r->env->command.output_fd : -1;
     r->signs.verify.stamp = r->stamp;

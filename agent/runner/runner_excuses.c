@@ -1,5 +1,5 @@
 /* A rollback must not be stopped by a test that the bad version has broken already.
- * rollback_rules.c decides which failures are excused. This file gathers the facts for that
+ * rollback_rules.c decides which failures are excused. This file gathers the facts for the
  * decision, and reports the excused failures. */
 #include "log.h"
 #include "runner_impl.h"

@@ -99,8 +99,8 @@ void runner_start_job(struct runner *r, const struct cycle_action *a)
     file_job_start(&r->job, a->work);
 }
 
-/* Lists the files with secrets that every local user can read. It runs only when the files stay,
- * since a change may still fail before that. */
+/* Lists the world-readable files with secrets. It runs only when the files stay, since a change
+ * may still fail until then. */
 static void note_exposures(struct runner *r)
 {
     arena_deinit(&r->guards.exposed.memory);
@@ -169,8 +169,8 @@ static void accept_instances(struct runner *r)
     }
 }
 
-/* Starts another round after a removal, so that the status reports edited files that were left
- * alone. A written file would cause such a round by itself, but a removed file does not. */
+/* Starts another round after a removal, so that the status reports any spared edits. A written
+ * file would cause such a round by itself, but a removed file does not. */
 static void report_spared_edits(struct runner *r)
 {
     const struct change *c = &r->job.change;

@@ -1,6 +1,6 @@
-/* The private state of a runner, and the functions that its files share. Each file does one kind
- * of the cycle's work, and owns the members of struct runner that are listed under its name. It
- * hands its results to the loop in runner.c as events.
+/* The private state of a runner, and its internal functions. Each file does one kind of the
+ * cycle's work, and owns the members of struct runner that are listed under its name. It hands
+ * its results to the loop in runner.c as events.
  *
  * Example: for WORK_RELOAD, runner.c calls runner_start_reload. When the last command ends,
  * runner_reloads.c passes EVENT_DONE to runner_take. */
@@ -31,7 +31,7 @@ struct runner_shown {
     bool is_left_down; /* see runner_set_left_down */
 };
 
-/* The health tests that the monitor runs, beside the work of the cycle. */
+/* The monitor's health tests, which run beside the work of the cycle. */
 struct runner_signs {
     struct service_command verify;
     struct instance_check instance;
@@ -50,10 +50,10 @@ struct url_list {
 struct runner_pages {
     struct service_command *command; /* the command of the last run */
     bool is_survey;
-    /* the URLs of the last run, and those of the installed definition */
+    /* the URLs of the last run, and of the installed definition */
     struct url_list urls, previous;
     struct pages answers;
-    /* the last survey, and the survey that is the baseline of an apply */
+    /* the last survey, and the baseline of an apply */
     struct pages latest, of_apply;
 };
 
@@ -74,7 +74,7 @@ struct runner_setup {
     unsigned run;    /* the number that setups_begin has returned */
 };
 
-/* The restart commands that were added to the running reloads. The struct owns them. */
+/* The restart commands added to the running reloads. The struct owns them. */
 struct runner_restarts {
     struct command *commands;
     size_t n;
@@ -103,7 +103,7 @@ struct runner_units {
     uint64_t version_began_ms;   /* when the installation of the version began, in wall time */
     struct str_list interrupted; /* the units in the note NOTE_INTERRUPTED */
     struct command note, apply, judge; /* the steps for units around the running reloads */
-    struct str_list named;  /* arguments for these steps, such as the units that the reloads name */
+    struct str_list named;  /* arguments for these steps, such as the units of the reloads */
     struct str_list spared; /* stopped units that the live keys of this round have left alone */
     struct runner_retries retries;
 };
@@ -287,8 +287,8 @@ void runner_deinit_reloads(struct runner *r);
 
 /* ---- runner_restarts.c ---- */
 
-/* Adds the restarts that units need, and drops needless commands. Call this after choosing the
- * reloads, and before runner_add_unit_steps. */
+/* Adds the necessary restarts of units, and drops needless commands. Call this after choosing
+ * the reloads, and before runner_add_unit_steps. */
 void runner_add_restarts(struct runner *r);
 void runner_deinit_restarts(struct runner *r);
 
@@ -303,7 +303,7 @@ void runner_add_unit_steps(struct runner *r);
 /* Returns whether the last of these steps, which judges the units, has any work. Ask after the
  * other reloads. */
 bool runner_needs_unit_judge(const struct runner *r);
-/* Stops the units that the file job of WORK_STOP_UNITS has found. */
+/* Stops the units found by the file job of WORK_STOP_UNITS. */
 void runner_stop_units(struct runner *r);
 /* Returns whether the monitor also tests that the changed daemons still run. */
 bool runner_monitors_units(const struct runner *r);

@@ -11,7 +11,7 @@
 #include "service_facts.h"
 #include "unit_helper.h"
 
-/* A rollback normally uses the commands of the previous definition. Returns true if that has
+/* A rollback normally uses the commands of the previous definition. Returns true if there are
  * none, so that the rollback tries the commands of the undone version, and ignores their
  * failure. A hook of `keys` is never borrowed, since it would lack its keys. */
 static bool borrows_reload(const struct runner *r)
@@ -143,7 +143,7 @@ static void note_effect(struct runner *r, const struct service_command *c)
 }
 
 /* Returns whether this round has left a stopped unit of this command alone. A repeated reload
- * and a rollback must not start that unit either. */
+ * and a rollback must not start the unit either. */
 static bool was_spared(const struct runner *r, const struct unit_command *command)
 {
     for (size_t i = 0; i < command->n; i++) {

@@ -53,7 +53,7 @@ static bool fit_command(struct runner *r, const struct unit_command *c, struct u
 }
 
 /* The order is: the tasks for units, the added restarts, and then the commands from the first
- * that is still needed. That command may make a file for the daemon, as postmap does, so all
+ * that is still needed. Such a command may make a file for the daemon, as postmap does, so all
  * later commands stay too. */
 void runner_add_restarts(struct runner *r)
 {

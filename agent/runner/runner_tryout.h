@@ -54,8 +54,8 @@ struct excuses runner_excuses(const struct runner *r);
 
 /* ---- while it is halted ---- */
 
-/* Reads what the state directory knows about the installed files. is_new says that they come
- * from no known definition. */
+/* Reads the saved record of the installed files. is_new is true if they come from no known
+ * definition. */
 void runner_recall_files(struct runner *r, bool is_new);
 /* Sets the terms, and ends the halt. The cycle continues with the next event. */
 void runner_set_terms(struct runner *r, const struct runner_terms *terms);
@@ -68,7 +68,7 @@ struct inputs *runner_moved_values(const struct runner *r);
 
 /* ---- questions ---- */
 
-/* What is known about the effect of the last reload. */
+/* The evidence for the effect of the last reload. */
 struct reload_evidence {
     bool is_proven;       /* new workers have taken over */
     struct str_list gaps; /* sentences about files which may not be in effect, with the remedy */

@@ -88,8 +88,8 @@ bool runner_render(struct runner *r, const struct cycle_action *a, struct cycle_
         q.values.is_stale = r->terms.undone != NULL; /* a rollback asks the store for nothing */
     }
     is_done = renderer_start(&r->renderer, &q, ret);
-    /* If too few instances are left, render again with the instances that a check has refused
-     * before: the new version may accept them. */
+    /* If too few instances are left, render again with the previously refused instances: the new
+     * version may accept them. */
     if (is_done && r->terms.is_new_version && !ret->ok && ret->failure == SERVICE_TOO_FEW) {
         r->renderer.forgives = true;
         is_done = renderer_start(&r->renderer, &q, ret);
@@ -143,15 +143,15 @@ static bool on_key(struct feed *feed, struct bytes key)
     const bool is_seen = scopes_cover(parts->values.scopes, parts->values.n, key) ||
         scopes_cover(parts->catalog.scopes, parts->catalog.n, key);
     /* Usually only a key that the last render has read wakes the cycle. Any key of the service
-     * does so if that render may have left keys out, or if a change waits for a canary, which
-     * may have newer values. */
+     * does so if the last render may have left keys out, or if a change waits for a canary,
+     * which may have newer values. */
     bool is_apart = c->status.whole.state == SERVICE_TOO_FEW ||
         (c->values.newest != NULL &&
             (c->values.tried != 0 || !rollout_change_is_empty(&c->values.wish.change)));
 
     if (!is_seen && r->stored->group != NULL) {
         /* The layers of a host and its groups contain the keys of all services, so ignore the
-         * keys of others. */
+         * keys of other services. */
         return false;
     }
     if (service_kind_of(r->stored, key) == INPUT_SHARED) {

@@ -158,8 +158,8 @@ static void tell_listener(const struct service_set *set)
     }
 }
 
-/* Removes the files that the agent has generated for a service. They may contain secrets, and if
- * the service returns, its hook must get all keys again. */
+/* Removes the generated files of a service. They may contain secrets, and if the service
+ * returns, its hook must get all keys again. */
 static int remove_generated(const struct state_dir *dir, const char *name)
 {
     _cleanup_free_ char *keys = xasprintf(STATE_GENERATED "/%s" SERVICE_KEYS_SUFFIX, name);
@@ -172,7 +172,7 @@ static int remove_generated(const struct state_dir *dir, const char *name)
     return 0;
 }
 
-/* Removes what the state directory has about a service, except for the records of its paths. */
+/* Removes the saved state of a service, except for the records of its paths. */
 static void forget_service(const struct state_dir *dir, const char *name)
 {
     static const char *const directories[] = {
@@ -542,9 +542,8 @@ static bool has_service(const struct service_set *set, const char *name)
     return false;
 }
 
-/* Forgets the saved state of services that are no longer configured, and returns whether there
- * were any. A single run (once) forgets nothing, since it may use another configuration with the
- * same state directory. */
+/* Forgets the saved state of removed services, and returns whether there were any. A single run
+ * (once) forgets nothing, since it may use another configuration with the same state directory. */
 static bool forget_lost_services(const struct service_set *set)
 {
     _cleanup_str_list_ struct str_list names = record_store_list_services(set->runners.dir);
@@ -676,7 +675,7 @@ static void stop_entry(const struct service_entry *e)
 }
 
 /* Ends a service that only the tryout had. If its files stay, its record stays too, for the
- * configuration that is about to arrive. */
+ * coming configuration. */
 static void end_guest(struct service_entry *e, bool has_files)
 {
     e->is_guest = has_files;

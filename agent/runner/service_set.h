@@ -34,19 +34,19 @@ struct service_entry {
 
     /* These members are used during a tryout. */
     bool is_guest; /* only the turn's version has this service */
-    /* the definition to announce in place of the stored one; borrowed, or NULL */
+    /* the definition to announce in place of the stored definition; borrowed, or NULL */
     const struct service *announced;
     bool stops_units; /* its rollback has stopped units, and its files are not back yet */
     bool was_off;     /* the service was switched off when its tryout began */
 
     bool is_test_due;     /* host_tests.c has yet to test the service */
-    int64_t passed_plan;  /* the last plan in which the service has passed those tests */
+    int64_t passed_plan;  /* the last plan in which the service has passed the host's tests */
     bool has_failed_plan; /* it was failing when the last plan tested it */
     /* the missed version that this service need not wait for (late_host.c) */
     int64_t waived_revision;
 };
 
-/* Lets agent/turn follow the services. It is {0} on a host that takes no part in applies. */
+/* Lets agent/turn follow the services. It is {0} on a host without applies. */
 struct service_set_listener {
     void (*on_step)(void *data); /* called after each step of any runner */
     const struct finding *(*awaits_version)(void *data, const struct service_entry *e);
@@ -58,7 +58,7 @@ struct service_set {
     const struct agent_options *o;
     struct source *source;
     struct runner_env runners; /* service_set_init adds the callbacks */
-    /* Called when a status has changed, or a service has ended. is_urgent says that a command
+    /* Called when a status has changed, or a service has ended. is_urgent is true if a command
      * may be waiting for this. */
     void (*on_status)(void *data, bool is_urgent);
     void *data;
@@ -81,29 +81,28 @@ struct service_set {
 
 /* Call this after setting the caller's members. */
 void service_set_init(struct service_set *set);
-/* Applies a new configuration. Services whose definitions are unchanged keep running
- * undisturbed. */
+/* Applies a new configuration. Unchanged services keep running undisturbed. */
 void service_set_configure(struct service_set *set, struct services_config *c_consume);
 /* Renews the instances in the catalog. */
 void service_set_announce(const struct service_set *set);
 /* Calls runner_begin_tryout for this service, and returns its entry. If the host lacks the
  * service, it gets a guest entry, which exists only for the tryout. */
 struct service_entry *service_set_begin_tryout(struct service_set *set, const struct service *s);
-/* Calls runner_release, which may end the entry. has_files says that the files of the tryout
+/* Calls runner_release, which may end the entry. has_files is true if the files of the tryout
  * stay. */
 void service_set_release(struct service_entry *e, bool has_files);
 /* Clears e->stops_units, so that the reloads of other services go on. */
 void service_set_end_stop(struct service_entry *e);
 /* Returns the finding to show while the service waits for a missed version, or NULL. */
 const struct finding *service_set_awaits_version(const struct service_entry *e);
-/* Undoes what is left of the change of a new service, after a crash or a full disk has cut that
+/* Undoes the remains of the change of a new service, after a crash or a full disk has cut the
  * change short. */
 void service_set_take_back(struct service_set *set, const struct service *s);
 /* Adds a service that a missed version has removed, while this late host still has its files. */
 void service_set_add_dropped(struct service_set *set, const struct service *s);
 /* Ends the removed services, as far as the host no longer waits for the version without them. */
 void service_set_end_dropped(struct service_set *set);
-/* Asks all runners to stop. The entries end later, one by one. */
+/* Asks all runners to stop. The entries end later. */
 void service_set_stop(struct service_set *set);
 /* Stops waiting for running reloads, after service_set_stop. */
 void service_set_abandon(struct service_set *set);
@@ -111,9 +110,8 @@ void service_set_deinit(struct service_set *set);
 
 /* Returns the entry of this service, or NULL if there is none, or it is a guest or is leaving. */
 struct service_entry *service_set_find(const struct service_set *set, const char *name);
-/* Returns whether `s` has other commands than those that have served its files so far. A service
- * that is only renamed has not. `previous` is the installed definition with the same name, or
- * NULL. */
+/* Returns whether `s` has new commands for its files. A mere rename of a service brings no new
+ * commands. `previous` is the installed definition with the same name, or NULL. */
 bool service_set_has_new_commands(
     const struct service_set *set, const struct service *previous, const struct service *s);
 /* Returns whether the service `s` keeps running with this configuration. */

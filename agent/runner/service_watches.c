@@ -1,5 +1,5 @@
 /* Implements the callbacks of struct runner_env that concern setups, crashes and edited files.
- * Each event goes to all runners that it may concern. */
+ * Each event goes to all affected runners. */
 #include "service_watches.h"
 
 #include "record_store.h"

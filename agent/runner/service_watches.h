@@ -11,7 +11,7 @@
 
 /* Starts the watches. service_set_deinit ends them. */
 void service_watches_start(struct service_set *set);
-/* Watches the units that the commands of `s` name for crashes. */
+/* Watches the units named in the commands of `s` for crashes. */
 void service_watches_add_units(const struct service_set *set, const struct service *s);
 /* Watches this file for edits. `data` is the struct service_entry that writes it. */
 void service_watches_add_file(void *data, const char *dest);

@@ -145,7 +145,8 @@ static void see_fate(struct call_link *l)
 
 /* ---- answers ---- */
 
-/* Two requests may overtake each other, so a newer answer waits for the reply to the older one. */
+/* Two requests may overtake each other, so a newer answer waits for the reply to the older
+ * answer. */
 static void send_answer(struct call_link *l)
 {
     if (l->answer != NULL && !answer_is_under_way(&l->sender)) {

@@ -1,4 +1,4 @@
-/* A mirror with its sync. The agent's own sync logs each trouble with the store, so this one is
+/* A mirror with its sync. The agent's own sync logs each trouble with the store, so this sync is
  * silent. */
 #include "key_view.h"
 

@@ -23,8 +23,8 @@ struct key_view {
     bool is_past;
 };
 
-/* Adds scopes to the view, and returns the number that names them in key_view_revision. The
- * scopes are borrowed until the start. */
+/* Adds scopes to the view, and returns their number for key_view_revision. The scopes are
+ * borrowed until the start. */
 size_t key_view_add(struct key_view *v, size_t n, char *const *scopes);
 /* Reads the keys at this revision. With 0, it reads the newest keys and follows their changes. */
 void key_view_start(struct key_view *v, int64_t revision);

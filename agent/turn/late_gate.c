@@ -118,7 +118,7 @@ unsigned late_gate_corrections(const struct late_gate *g, const struct service_e
 
 /* ---- the gate ---- */
 
-/* Returns the revision of the tested version that this service has missed, or 0. */
+/* Returns the revision of the missed, tested version for this service, or 0. */
 static int64_t missed_revision(const struct late_gate *g, const struct service *s)
 {
     const struct host_site *base = &g->record.base;
@@ -150,8 +150,8 @@ static bool has_older_files(const struct service_entry *e, int64_t revision)
 }
 
 /* Returns whether the service must wait for the missed version. A removed service waits too, so
- * that it is not rendered with the values of a version that lacks it. It does not wait if the
- * host has left its group. */
+ * that it is not rendered with the values of a version without it. It does not wait if the host
+ * has left its group. */
 static bool lacks_version(const struct late_gate *g, const struct service_entry *e)
 {
     const int64_t revision = missed_revision(g, e->feed->s);

@@ -1,6 +1,6 @@
 /* A host that was away during an apply must take the missed version as a whole (late_host.h),
  * and not service by service. The gate stops the changes of its services until then; only live
- * keys pass. The gate also remembers whether the host has failed that version.
+ * keys pass. The gate also remembers whether the host has failed the version.
  *
  * Example: a host boots after an apply has changed nginx and its application. Both services
  * render their new files, and wait at the gate as `queued` until the host gives itself a turn. */

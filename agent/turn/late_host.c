@@ -1,8 +1,8 @@
-/* Since the apply, the store may have got a put that is untested or refused. So the turn
- * installs the values of the version itself, and ordinary rollouts bring later puts afterwards.
+/* Since the apply, the store may have got an untested or refused put. So the turn installs the
+ * values of the version itself, and ordinary rollouts bring later puts afterwards.
  *
  * A service that cannot judge the version, for example because it is down, is waived: it takes
- * its files as it would take a put, which copes with a program that is down. The turn is then
+ * its files as it would take a put, which copes with a stopped program. The turn is then
  * repeated without it. */
 #include "late_host.h"
 
@@ -146,7 +146,7 @@ static struct amount pace_of(const struct service_entry *e)
     return reloads_pace(any.s, restarts);
 }
 
-/* Returns the host's `order` label, from the installed definition if that has any. A version may
+/* Returns the host's `order` label, from the installed definition if possible. A version may
  * have introduced an order that its rollback needs too. */
 static const char *order_of(const struct service_entry *e)
 {

@@ -6,7 +6,7 @@
  * After a failure it tries again with the next version, after a put, and when an operator asks.
  *
  * Example: ten hosts return from an outage. The first takes the version alone. When it has
- * passed, the others follow at the pace of their services. */
+ * passed, the other nine follow at the pace of their services. */
 #ifndef DECREE_AGENT_LATE_HOST_H
 #define DECREE_AGENT_LATE_HOST_H
 
@@ -19,8 +19,8 @@ struct late_host {
     /* the host's name and lease in the store; the caller keeps them up to date */
     struct standing standing;
 
-    /* late_host_begin sets these members: the call that the host gives itself, and the revision
-     * of the values that it installs. */
+    /* late_host_begin sets these members: the host's call to itself, and the revision of the
+     * values to install. */
     struct host_call call;
     int64_t revision; /* the store's revision */
 

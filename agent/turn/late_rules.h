@@ -11,7 +11,7 @@
 #include "participant.h"
 #include "version_proof.h"
 
-/* Returns the call that the host gives itself. Its list of services is empty. */
+/* Returns the host's call to itself. Its list of services is empty. */
 struct host_call late_call(const struct version_proof *proof, const char *host);
 /* Returns FATE_WRITTEN once the host has passed all tests, so that it commits; else FATE_OPEN. */
 enum apply_fate late_fate(const struct participant *p);

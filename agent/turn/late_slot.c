@@ -148,7 +148,7 @@ static size_t width_of(const struct late_slot *s, const struct late_group *g)
 }
 
 /* Returns whether the host may go in this group. Without a limit it need not queue, unless a
- * command releases the hosts by their order: that command must see each host in the queue. */
+ * command releases the hosts by their order: the command must see each host in the queue. */
 static bool has_turn(const struct late_slot *s, const struct line *line, size_t width)
 {
     if (width == SIZE_MAX && line->released == NULL) {

@@ -39,9 +39,9 @@ void late_slot_want(
     struct late_slot *s, const char *group, const struct version_proof *proof, struct amount pace);
 /* Notes the `order` label of a service, which may be NULL. Call this before the first step. */
 void late_slot_heed_order(struct late_slot *s, const char *order);
-/* Returns whether the host may take the version now. Call it after all news. */
+/* Returns whether the host may take the version now. Call it after each event. */
 bool late_slot_step(struct late_slot *s, struct standing standing);
-/* Leaves all queues. A host that has passed gives its lease, to tell the other late hosts so.
+/* Leaves all queues. After passing, the host gives its lease, to tell the other late hosts so.
  * Any other host gives 0. */
 void late_slot_leave(struct late_slot *s, int64_t lease);
 /* The loop must run once more before the struct is freed. */

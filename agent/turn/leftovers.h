@@ -43,8 +43,8 @@ void leftovers_load(struct leftovers *l, const struct state_dir *dir);
 /* Adds a tryout for each service of the saved call, and rolls back other services that only the
  * proposed site has. Call this after the services are first configured. */
 void leftovers_recover(const struct leftovers *l, struct tryouts *h);
-/* Returns what to do with the files: commit, roll back, or leave them again. Returns GOAL_HALT
- * as long as they wait for a call. It does no I/O. */
+/* Returns the goal for the files: commit, roll back, or leave them again. Returns GOAL_HALT as
+ * long as they wait for a call. It does no I/O. */
 enum tryout_goal leftovers_goal(struct leftovers *l, const struct leftover_facts *f);
 /* Returns the time at which the host rolls back if no call has come. */
 uint64_t leftovers_deadline_ms(const struct leftovers *l);

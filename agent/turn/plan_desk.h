@@ -16,10 +16,10 @@ struct plan_desk;
 
 /* The set must outlive the desk, and the reporter its plan_desk_stop. */
 struct plan_desk *plan_desk_new(struct service_set *set, const struct reporter *reporter);
-/* Takes over the turn that the previous agent process has left; see turn_shell_recover. */
+/* Takes over the turn of the previous agent process; see turn_shell_recover. */
 void plan_desk_recover(struct plan_desk *d, struct leftovers *leftovers);
 void plan_desk_set_standing(struct plan_desk *d, struct standing standing);
-/* Lets a late host try the version that it has failed once more, at an operator's request. */
+/* Lets a late host try its failed version once more, at an operator's request. */
 void plan_desk_retry(struct plan_desk *d);
 /* Takes an event of the watch on the plan's keys (on_plan in struct sync_handler). */
 void plan_desk_take_event(struct plan_desk *d, const struct v3_event *event);

@@ -1,5 +1,5 @@
 /* The transitions of a tryout; tryout.h has the diagram. In TRYOUT_HALTING the service still
- * finishes an ordinary round. That round is not a part of the version, so a turn that ends early
+ * finishes an ordinary round. This round is not a part of the version, so a turn that ends early
  * neither interrupts it nor waits for it. */
 #include "tryout.h"
 
@@ -44,7 +44,7 @@ struct attempt_policy tryout_policy(const struct tryout *h)
 static enum tryout_work prepare(struct tryout *h, const struct tryout_facts *f)
 {
     struct monitor *m = &h->cycle->monitor;
-    /* A service that fails already usually makes the host unfit for the test. That does not
+    /* A service that fails already usually makes the host unfit for the test. This does not
      * apply if the call insists, or brings an earlier baseline: the host may fail only because
      * other hosts have changed by now. */
     const bool must_work = !f->call->has_baseline && !f->call->insists;
@@ -128,7 +128,8 @@ static enum tryout_work step_installing(struct tryout *h, const struct tryout_fa
     const enum service_state state = h->cycle->status.whole.state;
 
     if (h->cycle->attempt.state == ATTEMPT_READY && f->goal == GOAL_SWAP) {
-        h->may_be_left_down = h->was_up && f->call->turn != 0; /* a late host has no turn number */
+        /* A late host (turn number 0) takes a stored version, so it never counts as left down. */
+        h->may_be_left_down = h->was_up && f->call->turn != 0;
         return TRYOUT_SWAP;
     }
     if (!cycle_is_halted(h->cycle)) {

@@ -1,5 +1,5 @@
 /* An apply tests a version on the hosts before it writes the version to the store, so each host
- * must be able to undo it. A tryout is the state machine of one service in such a test: it
+ * must be able to undo it. A tryout is the state machine of a service in such a test: it
  * installs the version, serves with it, and then commits or rolls back. It does no I/O:
  * tryout_service.c does the work on a host, and tests/fleet in a simulation. The participant
  * (fleet/participant.h) sets one goal for all services of the host.
@@ -11,12 +11,12 @@
  *          v                                                                                ^
  *     NOTING_UNITS -> STOPPING_UNITS -> RESTORING -> RESTORED -> REFRESHING -----------> RELOADING
  *
- * The service's own cycle installs the version behind a checkpoint, and then follows the live keys
- * with ordinary rounds. The commit drops the checkpoint.
+ * The service's own cycle installs the version behind a checkpoint, and then follows the live
+ * keys with ordinary rounds. The commit drops the checkpoint.
  *
- * A rollback restores the checkpoint. If live keys have moved, a round with the previous definition
- * renews their files, and reloads. Otherwise, or if that round ends before its reload, the program
- * is reloaded with the checkpoint alone.
+ * A rollback restores the checkpoint. If live keys have moved, a round with the previous
+ * definition renews their files, and reloads. Otherwise, or if that round ends before its
+ * reload, the program is reloaded with the checkpoint alone.
  *
  * A rollback waits for no stop in another service. But it may need the previous files of that
  * service, so a failed reload is repeated once they are back.

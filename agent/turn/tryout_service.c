@@ -82,8 +82,8 @@ static void stop_units(struct tryout_service *x)
 
 /* ---- terms ---- */
 
-/* Returns the definition from before the version, or NULL. A service that was switched off
- * counts as new, since its verify cannot judge the previous state. */
+/* Returns the definition from before the version, or NULL. A switched-off service counts as new,
+ * since its verify cannot judge the previous state. */
 static const struct service *previous_of(const struct tryout_service *x)
 {
     const struct service *s = runner_installed(x->entry->runner);
@@ -111,7 +111,7 @@ static struct runner_terms terms_of_version(struct tryout_service *x)
 }
 
 /* Returns the runner's inputs for a rollback. A new service has no previous files, so it only
- * gets a reload without its files, and that reload may fail. */
+ * gets a reload without its files, and the reload may fail. */
 static struct runner_terms terms_of_rollback(struct tryout_service *x)
 {
     const struct service *previous = previous_of(x);

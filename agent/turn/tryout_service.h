@@ -9,7 +9,7 @@
 #include "service_set.h"
 #include "tryout.h"
 
-/* The definition and the values that a version has for one service. The pointers are references. */
+/* The definition and the values that a version has for a service. The pointers are references. */
 struct service_version {
     struct service *s;
     struct inputs *values;      /* NULL if nothing is rendered */
@@ -19,7 +19,7 @@ struct service_version {
     bool leaves_setups; /* as in struct runner_terms */
 };
 
-/* The orders that all services of a turn share; see struct tryout_facts. */
+/* The common orders for all services of a turn; see struct tryout_facts. */
 struct tryout_orders {
     enum tryout_goal goal;
     const struct host_call *call;
@@ -45,7 +45,7 @@ struct tryout_service {
     struct service_entry *entry; /* NULL once the runner is released */
     struct tryout machine;
     struct service_version version;
-    /* the values in the files that the previous agent process has left; or NULL */
+    /* the values in the files from the previous agent process; or NULL */
     struct inputs *left;
 
     /* Private. */
@@ -61,8 +61,8 @@ struct tryout_service {
  * step of the service. */
 struct tryout_service *tryout_service_new(
     struct service_set *set, const struct service *s, enum tryout_role role);
-/* Takes over the checkpoint that the previous agent process has left. left_consume has the
- * values in those files, or is NULL. */
+/* Takes over the checkpoint of the previous agent process. left_consume has the values in its
+ * files, or is NULL. */
 void tryout_service_reopen(struct tryout_service *x, struct inputs *left_consume);
 /* Returns the values in the installed files, borrowed, or NULL if they are unknown. */
 struct inputs *tryout_service_values(const struct tryout_service *x);
@@ -71,8 +71,7 @@ struct inputs *tryout_service_values(const struct tryout_service *x);
 void tryout_service_set_version(struct tryout_service *x, const struct service_version *version);
 /* Replaces the version's values after live keys have changed. */
 void tryout_service_set_values(struct tryout_service *x, struct inputs *values_consume);
-/* Makes one step of the state machine, and starts its work. Returns false if the tryout must
- * wait. */
+/* Makes a step of the state machine, and starts its work. Returns false if the tryout must wait. */
 bool tryout_service_step(struct tryout_service *x, const struct tryout_orders *orders);
 /* The runner must be released first, so x->entry is NULL. */
 void tryout_service_free(struct tryout_service *x);

@@ -171,9 +171,8 @@ void tryouts_end(struct tryouts *h, enum tryout_goal goal, int64_t written_revis
 
 /* ---- steps ---- */
 
-/* Hides journal lines from `decree why`. Lines about a version that was not written may quote
- * secrets, which no mask knows after the turn. This covers every service that shares a unit with
- * x. */
+/* Hides journal lines from `decree why`. Lines about an unwritten version may quote secrets,
+ * which no mask knows after the turn. This covers every service that shares a unit with x. */
 static void skip_journals(const struct tryouts *h, const struct tryout_service *x)
 {
     const uint64_t since_ms = h->orders.goal == GOAL_COMMIT ? h->began_ms : clock_wall_ms();
@@ -230,8 +229,8 @@ enum changes_state tryouts_step(struct tryouts *h)
     enum changes_state all = CHANGES_NONE;
 
     while (step_all(h)) {}
-    /* Releases the services that have ended. After a commit this waits for tryouts_finish, since
-     * the feeds may still have the previous version. */
+    /* Releases the ended services. After a commit this waits for tryouts_finish, since the feeds
+     * may still have the previous version. */
     if (h->orders.goal != GOAL_COMMIT && h->orders.slowest > TRYOUT_RESTORED) {
         release_ended(h);
     }
@@ -325,7 +324,7 @@ static void list_stopped_units(
     }
 }
 
-/* A skipped drain is reported only for a service that was working, since no other service had
+/* A skipped drain is reported only for a previously working service, since no other service had
  * requests to lose. */
 void tryouts_list_undrained(const struct tryouts *h, struct arena *a, struct call_gaps *ret)
 {

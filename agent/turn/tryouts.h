@@ -29,8 +29,8 @@ struct tryouts {
 #define tryouts_for_each(x, tryouts) list_for_each_entry (x, &(tryouts)->all, tryout_service)
 
 void tryouts_init(struct tryouts *h, struct service_set *set);
-/* Returns the tryout of this service. If there is none, it adds one, and asks the service to
- * halt. */
+/* Returns the tryout of this service. If there is none, it adds a tryout, and asks the service
+ * to halt. */
 struct tryout_service *tryouts_add(
     struct tryouts *h, const struct service *s, enum tryout_role role);
 /* Returns the tryout of this service, or NULL. */

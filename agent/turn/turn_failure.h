@@ -2,7 +2,7 @@
  * module keeps the first failure, with the masked output of its command and the journal of its
  * unit.
  *
- * Example: a check fails, and quotes a line with a proposed password. `output` gets that text
+ * Example: a check fails, and quotes a line with a proposed password. `output` gets the text
  * with the password masked, and the raw output is deleted from the disk. */
 #ifndef DECREE_AGENT_TURN_FAILURE_H
 #define DECREE_AGENT_TURN_FAILURE_H
@@ -31,7 +31,7 @@ struct turn_failure {
 void turn_failure_begin(struct turn_failure *t, const struct tryouts *tryouts, const char *marks);
 /* Records a failure, unless the turn has failed already. */
 void turn_failure_note(struct turn_failure *t, const char *service, const struct finding *f);
-/* Records the failures of the tryouts, and anything that is still wrong after their rollbacks. */
+/* Records the failures of the tryouts, and any remaining damage after their rollbacks. */
 void turn_failure_look(struct turn_failure *t);
 /* Returns whether the unit's journal is still being read. The set's listener is called
  * afterwards. */

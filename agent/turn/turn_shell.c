@@ -1,7 +1,6 @@
 /* Each callback only wakes `step`, which gathers the facts and does the participant's work. A
  * host has one turn at a time. Its call comes from a command, or from the host itself if it is
- * late. Files that the previous agent process has left are committed, rolled back or taken over
- * first. */
+ * late. Files from the previous agent process are committed, rolled back or taken over first. */
 #include "turn_shell.h"
 
 #include <inttypes.h>

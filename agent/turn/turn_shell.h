@@ -14,7 +14,7 @@
 
 struct turn_shell;
 
-/* Everything that these members point to must outlive the shell. */
+/* The targets of these pointers must outlive the shell. */
 struct turn_env {
     struct service_set *set;
     const struct reporter *reporter;
@@ -31,8 +31,8 @@ struct turn_env {
 };
 
 struct turn_shell *turn_shell_new(const struct turn_env *env);
-/* Takes over what the previous agent process has left, and empties *leftovers. Call this after
- * the services are first configured. */
+/* Takes over the turn of the previous agent process, and empties *leftovers. Call this after the
+ * services are first configured. */
 void turn_shell_recover(struct turn_shell *t, struct leftovers *leftovers);
 /* Call this when a runner has made a step, or when the site or the values have changed. */
 void turn_shell_wake(struct turn_shell *t);
