@@ -1,4 +1,4 @@
-/* Signs and blanks are mistakes here, although strtoul accepts them. */
+/* Parses amounts. A sign or a space is an error here, although strtoul accepts them. */
 #include "amount.h"
 
 #include <ctype.h>

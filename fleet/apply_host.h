@@ -32,7 +32,7 @@ enum departure {
 
 struct host_turn {
     enum turn_state state;
-    struct host_call call; /* without the members common to all hosts */
+    struct host_call call; /* its call; the command adds the members that all hosts share */
     unsigned batch;        /* the number of the batch in which the host was called */
     bool needs_call;       /* `call` has changed since it was sent */
     bool has_claimed, has_passed, has_stopped;
@@ -46,7 +46,7 @@ struct host_turn {
     uint64_t called_ms, claimed_ms;
     /* How long after called_ms the command waits for the claim or the next result. */
     uint64_t patience_ms;
-    uint64_t took_ms; /* from the claim to the first pass */
+    uint64_t took_ms; /* the time from its claim to its first pass */
 };
 
 /* The facts by which batch_drains.h decides whether the host may leave its balancers. Each name
@@ -69,8 +69,8 @@ struct apply_host {
     bool runs_setup;            /* the plan says that a setup is due on this host */
     uint64_t settle_ms, drain_ms;
     struct host_drains drains;
-    const char *zone;          /* "": it has none */
-    struct host_health health; /* when the apply began */
+    const char *zone;          /* its zone for `spread`, or "" */
+    struct host_health health; /* its health when the apply began */
     struct texts excused; /* the changed services that did not work with the live version either */
     /* Failing services that lose their excuse if the host finds them working again. */
     struct texts doubted;

@@ -4,7 +4,7 @@
 #include "buf.h"
 
 enum {
-    ROWS_MAX = 500, /* each host may fail with a reason of its own */
+    ROWS_MAX = 500, /* further rows have no reasons, since each host may fail with its own */
     REASON_BYTES_MAX = 400,
     NAMES_BYTES_MAX = 512 * 1024,
 };

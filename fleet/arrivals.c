@@ -232,7 +232,7 @@ static void judge(struct arrivals *a, struct arrival_host *h, uint64_t now_ms)
 
 /* ---- services that work nowhere ---- */
 
-/* Groups may each have a service of this name. */
+/* Returns "GROUP/NAME", since several groups may have a service of the same name. */
 static char *id_of(const struct service_line *line)
 {
     return xasprintf("%s/%s", line->from, line->name);
@@ -338,7 +338,8 @@ static bool needs_rollback(const struct arrivals *a, const struct arrival_host *
     return h->record != NULL && h->record->head.takes_site && !h->record->head.pause.is_set;
 }
 
-/* An edit by hand or a skipped file makes a host broken, although its service runs the version. */
+/* Returns whether the host runs the version. An edit by hand or a skipped file makes a host
+ * broken, although its service runs the version. */
 static bool runs_version(struct arrivals *a, const struct arrival_host *h)
 {
     const struct verdict_host host = to_judge(a, h);
@@ -404,7 +405,8 @@ enum outcome arrivals_judge(struct arrivals *a, uint64_t now_ms, bool is_over)
         judge_news(a, now_ms);
     }
     is_complete = a->is_read && n[ARRIVAL_WAITING] == 0;
-    if (a->change->is_rollback && !is_complete && !is_over) { /* a refusal stops no other host */
+    /* In a rollback, a refusal stops no other host, so wait for all of them. */
+    if (a->change->is_rollback && !is_complete && !is_over) {
         return OUTCOME_OPEN;
     }
     if (n[ARRIVAL_REFUSED] > a->n_failed || a->lost_service != NULL) {

@@ -49,7 +49,7 @@ struct arrivals {
     /* Appends the text that the host's record had at the write, if there was any. Returns false
      * if that text is unknown. */
     bool (*read_before)(void *data, const char *name, struct strbuf *ret);
-    /* A host has got the change. May be NULL. */
+    /* Is called when a host has got the change. It may be NULL. */
     void (*on_arrived)(void *data, const struct arrival_host *host);
     void *data;
 
@@ -57,7 +57,7 @@ struct arrivals {
     struct arrival_host **hosts; /* owned; also the hosts that the change does not concern */
     size_t n_hosts;
     size_t n_concerned, counts[ARRIVAL_STATES];
-    size_t n_failed; /* refused hosts with a failure before the write */
+    size_t n_failed; /* how many hosts have failed before the write; they count as refusing */
     bool is_read;
     /* The name of a service that works on none of its running hosts, or NULL; owned. */
     char *lost_service;

@@ -4,7 +4,7 @@
 enum {
     RECORD_BYTES_MAX = 4096,
     ERROR_BYTES_MAX = 600,
-    RECENT_MS = 2 * 24 * 60 * 60 * 1000, /* two periods of the timer */
+    RECENT_MS = 2 * 24 * 60 * 60 * 1000, /* two periods of the daily timer */
 };
 
 struct backup_record backup_record_parse(struct arena *a, struct bytes text)

@@ -38,7 +38,8 @@ static enum drain_order order_for_service(struct host_table all, const char *ser
     return drain_order_of(n_staying, n_returned);
 }
 
-/* `known` has the order of each service so far, since a batch may have thousands of hosts. */
+/* Returns the strictest order of the host's drained services. `known` caches the order of each
+ * service, since a batch may have thousands of hosts. */
 static enum drain_order order_for_host(
     struct host_table all, const struct apply_host *h, json_t *known)
 {

@@ -28,14 +28,14 @@ enum candidate_state {
     CANDIDATE_GONE, /* it has left, or cannot take its turn */
 };
 
-/* All is borrowed. */
+/* A changed host, which could become a canary. All members are borrowed. */
 struct candidate {
     const char *host;
     bool is_first;      /* the host is in the group that `first` names in site.conf */
     const char *order;  /* the label `order` of its changed services, or "" */
     const char *groups; /* its groups as one text; with is_first and `order`, they make its stage */
     uint64_t kind;      /* hosts of a stage with the same number get the same change */
-    struct texts services; /* "GROUP/NAME" */
+    struct texts services; /* its changed services, as "GROUP/NAME" */
     enum candidate_state state;
     bool serves; /* a URL of a changed service works, so a failing host has something to lose */
     /* A failed apply has run a setup there. Nothing undoes a setup, so the retry begins there. */

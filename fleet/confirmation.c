@@ -9,7 +9,8 @@ static bool has_confirmed(const struct apply_host *h, int64_t last_round)
     return h->turn.passed_round == last_round;
 }
 
-/* An autoscaler removes a host that fails, so a departure may be the work of the version. */
+/* Returns whether the host has left without casting doubt on the version. An autoscaler removes
+ * a host that fails, so a host that has left with unproven files does not count. */
 static bool has_left_in_peace(const struct apply_host *h)
 {
     if (h->turn.departure == DEPARTURE_NONE) {

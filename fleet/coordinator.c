@@ -268,7 +268,8 @@ static bool has_wave_ended(const struct coordinator *c)
     return c->batch.n == 0 || c->batch.hosts[0]->wave_number != c->wave;
 }
 
-/* Returns COORDINATOR_CALL if it has made any step; there may then be more to do. */
+/* Takes the next step of the apply. Returns COORDINATOR_CALL after a step that may allow more,
+ * so the caller looks again. Any other result is work for the command. */
 static enum coordinator_work go_on(struct coordinator *c, uint64_t now_ms)
 {
     if (c->phase == PHASE_GATE || !is_quiet(c)) {
@@ -490,7 +491,8 @@ bool coordinator_has_proven(const struct coordinator *c, const struct apply_host
     if (has_all_services || c->choice.kinds[h->candidate.kind_index].has_passed) {
         return true;
     }
-    /* A revert also goes on where a service fails on all hosts of a kind. */
+    /* A rollback must reach all hosts, even where a service fails on each host of a kind. So
+     * only a host that has left counts as unproven. */
     return c->rules.is_revert && h->candidate.state != CANDIDATE_GONE;
 }
 

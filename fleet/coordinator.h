@@ -51,7 +51,7 @@ enum apply_stop {
     APPLY_HOSTS_DROPPED,
     APPLY_CANARIES_DROPPED,
     APPLY_OUT_OF_TIME,
-    APPLY_LACKS_FIRST, /* this reason and the next only with --strict */
+    APPLY_LACKS_FIRST, /* this reason and the next stop an apply only with --strict */
     APPLY_HOST_SKIPPED,
     APPLY_COMMAND_FAILED,
 };
@@ -82,7 +82,7 @@ struct coordinator_rules {
     uint64_t result_ms;  /* how long to wait for the result of a host, after its `settle` */
     uint64_t silence_ms; /* how long to wait until a running host claims its call */
     uint64_t waves_ms;   /* no host is called later than this after the canaries; 0: none */
-    struct texts verified_groups; /* their services have verify commands */
+    struct texts verified_groups; /* the groups whose services have verify commands */
 };
 
 struct kind_state {
@@ -92,10 +92,11 @@ struct kind_state {
     bool needs_canary; /* a put has come since the last canary, so one host must test it first */
 };
 
-/* The gate and the bake after the canaries, or after a wave. */
+/* The state of the gate and the bake that follow the canaries or a wave. Together they are
+ * called a watch. */
 struct wave_watch {
     bool is_due;       /* hosts have passed since the last watch */
-    uint64_t began_ms; /* 0: it has not begun */
+    uint64_t began_ms; /* when the watch began; 0 if it has not begun */
     uint64_t bake_ms, ends_ms;
     uint64_t gate_at_ms; /* the time of the next run of the gate; 0 if there is none */
 };
@@ -122,7 +123,7 @@ struct coordinator {
     uint64_t waves_began_ms;
     struct wave_watch watch;
     bool lacks_first;    /* no host of the group `first` has been a canary */
-    bool is_out_of_time; /* waves_ms has left hosts uncalled */
+    bool is_out_of_time; /* the timeout rules.waves_ms has passed before all hosts were called */
 
     /* Private. */
     struct host_list due; /* the hosts of the last action */
@@ -144,7 +145,7 @@ struct coordinator {
 };
 
 enum coordinator_work {
-    COORDINATOR_WAIT,     /* for answers, the gate or the deadline */
+    COORDINATOR_WAIT,     /* wait for answers, the gate or the deadline */
     COORDINATOR_CALL,     /* write turn.call of these hosts; then coordinator_called */
     COORDINATOR_WITHDRAW, /* delete their calls; then coordinator_withdrawn */
     /* Run the gate for these canaries, if any; later call coordinator_gate_ended. */
@@ -193,7 +194,7 @@ void coordinator_fail(struct coordinator *c);
  * themselves when the plan ends. */
 void coordinator_abandon(struct coordinator *c);
 
-/* Whether a changed host needs no further canary after the write. */
+/* Returns whether a changed host needs no further canary after the write. */
 bool coordinator_has_proven(const struct coordinator *c, const struct apply_host *h);
 
 /* ---- coordinator_hosts.c ---- */
@@ -201,7 +202,8 @@ bool coordinator_has_proven(const struct coordinator *c, const struct apply_host
 /* Hands in an answer of the host to this plan. An answer to an earlier call is ignored. */
 void coordinator_take_answer(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer, uint64_t now_ms);
-/* Whether the command must look if this silent host still runs, and whether it is paused. */
+/* Returns whether the command must look if this silent host still runs, and whether it is
+ * paused. */
 bool coordinator_misses(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms);
 /* Hands in what the command has found out about a silent host. DEPARTURE_NONE means that it
  * runs. */

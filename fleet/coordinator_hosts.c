@@ -17,7 +17,7 @@ enum {
     LAST_CLAIM_MS = 10 * 1000, /* no other host can stand in, so this host would go untested */
     RESTART_CLAIM_MS = 5000,   /* an agent that has stopped may only be restarting */
     LATE_CLAIM_MS = 500,       /* a claim may be on its way while the host is called off */
-    BROKEN_MS = 30 * 1000,     /* the result of a broken host decides nothing */
+    BROKEN_MS = 30 * 1000,     /* the wait for a broken host, whose result decides nothing */
     BACK_MS = 30 * 1000,
     /* The wait for a host whose answer has expired. By then its sign of life has ended too, or
      * the host is back and has given the version up. */
@@ -354,7 +354,8 @@ void turn_leave(struct coordinator *c, struct apply_host *h)
 
 static void add_service(struct coordinator *c, struct texts *list, const char *service)
 {
-    *list = texts_without(&c->memory, *list, (struct texts){0}); /* a copy that can grow */
+    /* Copy the list, so that it can grow. */
+    *list = texts_without(&c->memory, *list, (struct texts){0});
     if (!texts_have(*list, service)) {
         texts_add(&c->memory, list, service);
     }
@@ -555,7 +556,8 @@ static void take_first_pass(
 static void take_pass(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer, uint64_t now_ms)
 {
-    /* The first answer of a witness is only its baseline. */
+    /* The first answer of a witness only reports its health before the change, and is no result
+     * yet. */
     const bool is_result = apply_host_changes(h) || answer->round > 0;
 
     if (h->turn.state == TURN_WORKING) {
@@ -697,7 +699,8 @@ static bool may_vanish(const struct coordinator *c, const struct apply_host *h)
     return c->n_vanished < MAX(n_passed * VANISHED_PERCENT / 100, (size_t)1);
 }
 
-/* The lease of an answer ends sooner than the sign of life, so the host has not left yet. */
+/* Waits for a host whose answer has expired. That lease ends sooner than the host's sign of
+ * life, so it is not known yet whether the host has left. */
 static void await_vanished_host(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
 {
     move(c, h, TURN_CALLED);

@@ -24,7 +24,7 @@ bool turn_fail_unconfirmed(struct coordinator *c);
 
 /* An apply needs the confirmation of its hosts. A rollback and a restart do not. */
 bool turn_needs_confirmations(const struct coordinator *c);
-/* Whether the command waits no longer for the host's claim. */
+/* Returns whether the command waits no longer for the host's claim. */
 bool turn_must_withdraw(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms);
 /* Ends the turn of a host if its result or rollback is overdue. */
 void turn_heed_deadline(struct coordinator *c, struct apply_host *h, uint64_t now_ms);

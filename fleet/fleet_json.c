@@ -132,7 +132,8 @@ const char *text_keep(struct arena *a, const char *text)
     return (const char *)arena_copy(a, bytes_str(text)).data;
 }
 
-/* The list is full whenever its length is a power of two. */
+/* The list stores no capacity. It gets a larger array whenever its length is 0 or a power of
+ * two. */
 void texts_add(struct arena *a, struct texts *texts, const char *text)
 {
     char **items = (char **)texts->items;

@@ -29,7 +29,7 @@ struct hazards {
     size_t n;
 };
 
-/* Copies the texts. */
+/* Adds a hazard with copies of its texts, unless the list has HAZARDS_MAX like it. */
 void hazards_add(struct arena *a, struct hazards *list, struct hazard h);
 /* Returns the list in the field "hazards" of the object. Unknown kinds are skipped. */
 struct hazards hazards_read(struct arena *a, const json_t *object);

@@ -115,6 +115,7 @@ struct call_answer {
     struct bytes output;        /* the encrypted output of the failed command; may be empty */
 };
 
+/* Returns the answer in any text. An unreadable answer counts as a refusal. */
 struct call_answer call_answer_parse(struct arena *a, struct bytes text);
 char *call_answer_format(const struct call_answer *answer);
 

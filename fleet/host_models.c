@@ -2,7 +2,7 @@
  * are made anew, and only when a reader asks for the lines. */
 #include "host_models.h"
 
-enum { MODELS_MAX = 1000 }; /* each host may have a pattern of its own */
+enum { MODELS_MAX = 1000 }; /* limits the memory, since each host may have a pattern of its own */
 
 struct model {
     struct hmap_node node;

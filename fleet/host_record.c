@@ -11,7 +11,7 @@ static json_t *load_object(struct bytes line)
     return json_is_object(json) ? json_incref(json) : NULL;
 }
 
-/* The list has room for n_more further tallies. */
+/* Returns the counts in the object as a list, with room for n_more further tallies. */
 static struct tally *read_tallies(struct arena *a, json_t *object, size_t n_more, size_t *ret_n)
 {
     struct tally *items = arena_calloc(a, json_object_size(object) + n_more + 1, sizeof(*items));
@@ -36,7 +36,8 @@ static enum service_state stand_in_for(enum service_state state)
     return state == SERVICE_UNHEALTHY ? SERVICE_DOWN : state;
 }
 
-/* Moves the services with a known detail from their state to the detail. */
+/* Returns the number of services in each state. Services that "details" counts under an exact
+ * state are taken from the state that stands in for it. */
 static struct tallies read_states(struct arena *a, const json_t *head)
 {
     const json_t *details = json_object_get(head, "details");

@@ -65,7 +65,8 @@ struct service_line {
      * "/web/", and each single key that it may read. Without counts, `items` is NULL. */
     struct tallies key_counts;
 
-    /* Milliseconds since 1970; 0: unknown. success_ms: when it was last ok, unless it is now. */
+    /* These times are milliseconds since 1970, or 0 if unknown. success_ms is when the service
+     * was last ok, unless it is ok now. */
     int64_t since_ms, success_ms, file_changed_ms, reloaded_ms;
     struct update_counts updates;
     const char *why_reloaded; /* why the last update was replaced by a reload */
@@ -109,7 +110,7 @@ struct host_head {
     struct hazards hazards;   /* the exposed secrets in the files of its site */
 };
 
-/* A record with thousands of services does not list them all. */
+/* The lines of a record. A host with thousands of services may not list them all. */
 struct service_lines {
     struct service_line *items;
     size_t n;
@@ -128,7 +129,7 @@ struct line_source {
 struct host_record {
     struct host_head head;
     bool is_alive;       /* found by commands: the key below FLEET_ALIVE exists */
-    struct arena memory; /* of the head */
+    struct arena memory; /* holds the texts of the head */
 
     /* Private. */
     struct bytes text;           /* the unparsed lines; owned */
@@ -147,9 +148,10 @@ struct host_record {
 
 /* Returns the record, which the caller frees, or NULL if the text is no record. */
 struct host_record *host_record_parse(struct bytes text);
-/* NULL is accepted; returns NULL. */
+/* Frees the record, and returns NULL. It accepts NULL. */
 struct host_record *host_record_free(struct host_record *r);
-/* r may be NULL. The first call parses the lines. They live until they are dropped or freed. */
+/* Returns the lines of the services; r may be NULL. The first call parses them, and they live
+ * until they are dropped or the record is freed. */
 struct service_lines host_record_lines(const struct host_record *r);
 /* Frees the parsed lines, with the marks of commands in them. They take more room than their text.
  * NULL is accepted. */
@@ -166,7 +168,7 @@ bool host_record_is_ok(const struct host_record *r);
 /* As host_record_service, but NULL if all services of the host are ok. That parses no line. */
 const struct service_line *host_record_service_if_troubled(
     const struct host_record *r, const char *name);
-/* NULL if there is no such tally. */
+/* Returns the tally with this name, or NULL. */
 const struct tally *tallies_find(struct tallies all, const char *name);
 uint64_t host_count_services(const struct host_head *head);
 uint64_t host_count_in(const struct host_head *head, enum service_state state);

@@ -25,7 +25,7 @@ struct host_summary host_summary_make(struct arena *a, const char *host, struct 
 void host_summary_write(const struct host_summary *s, json_t *sign);
 struct host_summary host_summary_read(struct arena *a, const json_t *sign);
 
-/* Whether the text begins with a slash and the host's name, as a whole part of a path. */
+/* Returns whether the text begins with a slash and the host's name, as a whole part of a path. */
 bool host_name_begins(struct bytes text, struct bytes host);
 
 #endif

@@ -14,7 +14,7 @@ enum { JOB_HOST_RUNS_MAX = 5 }; /* `decree status` reads the records of all host
 struct job_host {
     struct job_schedule schedule;
     json_t *runs;   /* owned; or NULL */
-    int64_t holder; /* as for job_status_now */
+    int64_t holder; /* the token of the run in progress, for job_status_now */
 };
 
 /* Returns the record in a stored text. An invalid text gives a record without a schedule. */

@@ -64,19 +64,20 @@ struct job_status {
  * or 0; a run without an exit code is lost unless this is its token. now_ms counts from 1970;
  * pass 0 for a run that is not the newest. */
 struct job_status job_status_of(const json_t *run, int64_t holder, int64_t now_ms);
-/* The status of a whole job, by its schedule and its newest run. Either may be absent. */
+/* Returns the status of a whole job, from its schedule and its newest run. Either may be absent. */
 struct job_status job_status_now(
     const struct job_schedule *schedule, const json_t *run, int64_t holder, int64_t now_ms);
-/* The end of the last successful run, in milliseconds since 1970; or 0. */
+/* Returns the end of the last successful run, in milliseconds since 1970, or 0. */
 int64_t job_success_ms(const json_t *runs);
 /* Sets "stopped_ms" and "overran_ms" of the object: the start of the newest of these runs that had
  * processes stopped, and of the newest that outlasted its next due time. */
 void job_set_losses(json_t *object, const json_t *runs);
-/* The start of the failure that followed the last success; 0 if the runs show no such change. */
+/* Returns the start of the first failed run after the last success, or 0 if the runs show no
+ * such change. */
 int64_t job_failing_since_ms(const json_t *runs);
 /* The newest run with this "request", borrowed; or NULL. */
 json_t *job_find_request(const json_t *runs, int64_t request);
-/* Whether `name` is the full name, or the full name without its group. */
+/* Returns whether `name` is the full name, or the full name without its group. */
 bool job_has_name(const char *full_name, const char *name);
 /* Returns the job's name in a key, and the rest of the key from its slash on. */
 struct bytes job_key_split(struct bytes key, struct bytes *ret_rest);

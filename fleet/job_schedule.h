@@ -20,7 +20,7 @@ enum job_mode { JOB_MODE_NONE, JOB_MODE_ACTIVE, JOB_MODE_SUSPENDED, JOB_MODE_REM
 struct job_schedule {
     enum job_mode mode; /* JOB_MODE_NONE: the job has no schedule */
     char on[JOB_CALENDAR_SIZE];
-    int64_t next_ms;  /* 0: never */
+    int64_t next_ms;  /* the next due time; 0 if there is none */
     int64_t since_ms; /* when the job was new, resumed or rescheduled */
     /* When the schedule got its mode; while it is active, each due run renews this time. */
     int64_t written_ms;

@@ -13,8 +13,9 @@ struct pairs {
 };
 
 void pairs_add(struct arena *a, struct pairs *p, const char *key, const char *value);
-/* NULL if the key is absent. */
+/* Returns the value of the key, or NULL if it is absent. */
 const char *pairs_get(struct pairs p, const char *key);
+/* Returns whether both have the same keys, in any order. */
 bool pairs_have_same_keys(struct pairs a, struct pairs b);
 
 /* Removes the first line if it has this name and no control character. Returns its value, or "". */

@@ -6,7 +6,7 @@
 
 #include "buf.h"
 
-enum { TEXT_BYTES_MAX = 4 * HOLD_REASON_BYTES_MAX }; /* a reason may have escapes */
+enum { TEXT_BYTES_MAX = 4 * HOLD_REASON_BYTES_MAX }; /* escapes may make a stored reason longer */
 
 static const char *read_text(struct arena *a, const json_t *json, const char *name)
 {

@@ -8,11 +8,11 @@
 
 enum { HOLD_REASON_BYTES_MAX = 200 };
 
-/* {0}: there has never been an order. */
+/* An order. It is all zero if there has never been one. */
 struct operator_hold {
     int64_t since_ms; /* when the order was given */
     bool is_set;      /* false: the order ends an earlier order */
-    int64_t until_ms; /* 0: until the next order */
+    int64_t until_ms; /* when the order expires; 0 if it lasts until the next order */
     const char *by, *reason;
 };
 
@@ -24,6 +24,7 @@ struct operator_hold operator_hold_parse(struct arena *a, struct bytes text);
 json_t *operator_hold_json(const struct operator_hold *h);
 char *operator_hold_format(const struct operator_hold *h);
 
+/* Returns whether the order is set, and has not expired. */
 bool operator_hold_is_active(const struct operator_hold *h, int64_t now_ms);
 /* Returns a text such as "by ann@laptop since 2026-03-01 02:10 UTC: incident 4711", which the
  * caller frees. */

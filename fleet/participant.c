@@ -58,7 +58,8 @@ static bool give_up(struct participant *p, enum call_result result, const char *
     return true;
 }
 
-/* A test may be failing although the host has not yet taken its pass back. */
+/* Returns which files the host has if it gives its turn up now. A failing test makes them
+ * unproven, even if the host has not yet withdrawn its pass. */
 static enum call_parting parting_of(const struct participant *p, const struct participant_facts *f)
 {
     if (!has_swapped(p)) {
@@ -126,7 +127,7 @@ static bool must_leave_files(const struct participant *p, const struct participa
     return f->changes == CHANGES_HOLDING && f->health < HEALTH_FAILING;
 }
 
-/* Sets the result if the turn ends without the version. */
+/* Returns whether the turn must end with a rollback, and then sets the result. */
 static bool must_return(struct participant *p, const struct participant_facts *f)
 {
     if (f->changes == CHANGES_FAILED || f->health == HEALTH_FAILED) {
@@ -297,12 +298,14 @@ enum participant_work participant_step(struct participant *p, const struct parti
         return step_returning(p, f);
     }
     if (p->state == PARTICIPANT_COMMITTING) {
-        /* Without the new site, the services would render the previous version again. */
+        /* Keep the services halted until the agent has read the new site, or they would render
+         * the previous version again. */
         const bool may_take_over = f->has_version || f->is_stopping || f->is_paused;
 
         return f->changes == CHANGES_NONE && may_take_over ? finish(p) : PARTICIPANT_WAIT;
     }
-    /* A crash gives no warning, and the rollback takes time. Nothing may be written meanwhile. */
+    /* A service has failed without warning, as in a crash. The rollback takes time, and the
+     * version must not be written meanwhile, so withdraw the pass first. */
     if (p->result == CALL_PASSED && (f->changes >= CHANGES_UNFIT || f->health == HEALTH_FAILED)) {
         p->result = CALL_CLAIMED;
         return PARTICIPANT_ANSWER;

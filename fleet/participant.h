@@ -65,18 +65,18 @@ enum apply_fate {
     FATE_UNKNOWN,   /* the host has lost the store */
 };
 
-/* The changed services as a whole: the highest of their states. */
+/* The state of the changed services as a whole is the highest of their states. */
 enum changes_state {
     CHANGES_NONE,       /* they have not begun, or have ended */
     CHANGES_HOLDING,    /* the new files have passed, or the service has needed none */
-    CHANGES_INSTALLING, /* swap, reload and verify */
-    CHANGES_READY,      /* staged and checked */
+    CHANGES_INSTALLING, /* a service is swapping its files, reloading or verifying */
+    CHANGES_READY,      /* the new files are staged and checked */
     CHANGES_PREPARING,
     CHANGES_UNFIT, /* a service cannot judge the version */
     CHANGES_FAILED,
 };
 
-/* The tests of a host as a whole: the highest of their states. */
+/* The state of a host's tests as a whole is the highest of their states. */
 enum health_state {
     HEALTH_WELL,
     HEALTH_PENDING, /* a result is still to come */
@@ -138,7 +138,7 @@ struct participant {
 /* Returns the next work. Call it whenever a fact changes and at the deadline, and each time
  * again until it returns PARTICIPANT_WAIT. */
 enum participant_work participant_step(struct participant *p, const struct participant_facts *f);
-/* Whether the host has the new files, and has yet to pass with them for the first time. */
+/* Returns whether the host has the new files, and has yet to pass with them for the first time. */
 bool participant_awaits_pass(const struct participant *p);
 /* Returns the time at which participant_step must run even without news, or 0 if there is none. */
 uint64_t participant_deadline_ms(const struct participant *p, const struct participant_facts *f);

@@ -158,8 +158,8 @@ bool pin_lacks_groups(struct texts pinned, struct texts stored)
     return pinned.n > 0 && n_found == pinned.n && stored.n > pinned.n;
 }
 
-/* Name and groups select services and values, and the order of the groups decides between values.
- */
+/* Returns whether the offer is for the pinned name and groups, in the same order. These select
+ * services and values, and the order decides between values, so the store must not change them. */
 static bool is_pinned_host(const struct pin *p, const struct pin_offer *offer)
 {
     const struct texts groups = offer->bundles.keys;

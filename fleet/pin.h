@@ -9,11 +9,12 @@
 
 #include "statement.h"
 
-/* {0} is a host without a pin. */
+/* The signers that a host trusts, and the last statement that it has taken. {0} is a host
+ * without a pin. */
 struct pin {
     enum { PIN_NONE, PIN_SET, PIN_CORRUPT } state;
     const char *cluster;
-    const char *host; /* "" in a token */
+    const char *host; /* the name of the host; "" for the pin in a token */
     struct texts groups;
     struct pairs signers;
     int64_t token_serial;  /* the time of its token, or 0; earlier statements change no signer */
@@ -36,7 +37,7 @@ struct pin pin_follow(struct pin p, const struct statements *history);
  * the history before it. These signers rest on the store's word alone. */
 struct pin pin_offered(const struct statement *s, const struct statements *history);
 
-/* Whether the store has only added groups. The host then goes on with the pinned groups. */
+/* Returns whether the store has only added groups. The host then goes on with the pinned groups. */
 bool pin_lacks_groups(struct texts pinned, struct texts stored);
 
 /* What the store shows a host. */
@@ -61,7 +62,7 @@ enum pin_result {
     PIN_UNREADABLE,
     PIN_RESULTS
 };
-/* For the record of a host. The first name is empty. */
+/* The names of the results in the record of a host. The first name is empty. */
 extern const char *const pin_result_names[PIN_RESULTS];
 
 static inline bool pin_refuses(enum pin_result result)

@@ -11,7 +11,7 @@
 #include "hazard.h"
 #include "reason.h"
 
-/* The worst comes first. */
+/* The result of a plan for a service. The worst comes first. */
 enum plan_result {
     PLAN_REFUSED,
     PLAN_BROKEN, /* this result and the next three come from the command, never from a host */
@@ -139,12 +139,14 @@ struct plan_answer {
     struct arena memory;
 };
 
-/* Takes any text. An unreadable list of services gives a single line that does not agree. */
+/* Returns the answer in any text; free it with plan_answer_deinit. If the list of services is
+ * unreadable, it has a single line PLAN_NOT_CHECKED. */
 struct plan_answer plan_answer_parse(struct bytes text);
 void plan_answer_deinit(struct plan_answer *a);
 
+/* Returns a line that concerns the whole host, and borrows `cause`. */
 struct plan_line plan_line_of_host(enum plan_result result, const char *cause);
-/* Whether the host would write a file or run a reload for this service. */
+/* Returns whether the host would write a file or run a reload for this service. */
 bool plan_line_changes(const struct plan_line *line);
 bool plan_line_has_drift(const struct plan_line *line, enum drift_kind kind);
 /* Returns the reason as a sentence, with the command that fetches the output. */

@@ -38,7 +38,7 @@ struct plan_question {
     bool has_site;             /* the plan proposes bundles */
     bool names_groups;         /* only the groups in `groups` have proposed bundles */
     struct texts groups;
-    bool joins;          /* the host counts the group of its "trial" */
+    bool joins; /* a host that is about to join the group of its "trial" counts as being in it */
     bool wants_edits;    /* all services of the site also answer for files edited by hand */
     const char *restart; /* only this service checks its present files; may be NULL or "" */
     bool retries;        /* the failed hosts of the current version answer too */
@@ -53,7 +53,7 @@ struct plan_question {
     bool is_patient;      /* such a host may report its progress less often */
     bool has_calls;       /* calls follow, so a host tests its health and keeps the proposal */
     bool tries_refused;   /* an earlier refusal of the same files does not fail the plan */
-    bool is_revert;       /* no guard of a new version applies */
+    bool is_revert;       /* the plan is for a rollback, so no guard of a new version applies */
     bool is_unchecked;    /* no check runs */
     bool may_ignore_keys; /* signing may begin for a key that differs from the site */
     int64_t reverts_to;   /* as in struct version_place */

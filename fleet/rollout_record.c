@@ -218,7 +218,8 @@ static json_t *turn_json(const struct rollout_turn *t)
         "names", c->names.text, "extras", c->extras != 0 ? json_integer(c->extras) : NULL);
 }
 
-/* "keep" comes first: see FLEET_KEEP. */
+/* The field "keep" must come first, since the store looks for it at the start of the value
+ * (FLEET_KEEP). */
 json_t *rollout_entry_json(const struct rollout_entry *e)
 {
     const struct rollout_record *r = &e->record;

@@ -18,12 +18,12 @@ struct rollout_version {
 };
 
 enum {
-    ROLLOUT_TEXT_MAX = 256, /* a full host name fits */
+    ROLLOUT_TEXT_MAX = 256, /* has room for a full host name */
     /* A record lists so many keys of a change, since each waiting host reads it. */
     ROLLOUT_KEYS_MAX = 64,
 };
 
-/* Printable ASCII. */
+/* A text of printable ASCII with a fixed size. */
 struct rollout_text {
     char text[ROLLOUT_TEXT_MAX];
 };
@@ -131,16 +131,19 @@ struct rollout_entry {
     bool is_retried;
 };
 
-/* A text that is no record, or that names revisions after mod_revision, gives {0}. */
+/* Returns the entry in a stored text. It is {0} if the text is no record, or if its last version
+ * is newer than mod_revision. */
 struct rollout_entry rollout_entry_parse(struct bytes text, int64_t mod_revision);
 /* Returns the entry as new JSON, as it is stored and as -o json prints it. */
 json_t *rollout_entry_json(const struct rollout_entry *e);
-/* For `decree rollout`, which changes only the state. */
+/* Notes an order of `decree rollout` in the state of the entry. The agents carry it out when
+ * they read the record. */
 void rollout_entry_order(struct rollout_entry *e, enum rollout_order order);
 
 /* Changes the record as the order demands. */
 void rollout_record_obey(struct rollout_record *r, enum rollout_order order);
-/* For agents: reads an entry, and obeys its order. */
+/* Returns the record in a stored text, with any order in it carried out. Agents read it this
+ * way. */
 struct rollout_record rollout_record_parse(struct bytes text, int64_t mod_revision);
 /* Returns the text to store, which the caller frees. */
 char *rollout_record_format(const struct rollout_record *r, const char *service);
@@ -150,7 +153,8 @@ char *rollout_record_format(const struct rollout_record *r, const char *service)
 struct rollout_text rollout_reason_make(enum service_state state, const char *sentence);
 enum service_state rollout_reason_split(const char *reason, const char **ret_sentence);
 
-/* Cuts the text, and replaces all other bytes than printable ASCII. */
+/* Returns the bytes as a text that is cut to fit, with "?" for each byte that is not printable
+ * ASCII. */
 struct rollout_text rollout_text_of(struct bytes b);
 bool rollout_version_same(struct rollout_version a, struct rollout_version b);
 bool rollout_version_is_older(struct rollout_version a, struct rollout_version b);

@@ -65,6 +65,7 @@ const char *service_state_name(enum service_state state);
 /* Returns the state with this name, or SERVICE_UNKNOWN for any other text. */
 enum service_state service_state_find(const char *name);
 enum host_state service_state_coarse(enum service_state state);
+/* Returns whether the state has any of these traits. */
 bool service_state_has(enum service_state state, enum service_trait trait);
 
 #endif

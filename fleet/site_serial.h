@@ -13,13 +13,14 @@ struct site_serial {
     int64_t origin; /* the first serial of the cluster */
 };
 
-/* json may be NULL. */
+/* Returns the serial in the JSON, which may be NULL. */
 struct site_serial site_serial_read(const json_t *json);
 json_t *site_serial_json(struct site_serial serial);
 /* Returns whether the stored site is older than the host's own. Serials of two clusters never
  * are, since an operator may move a host between them. */
 bool site_serial_is_older(struct site_serial stored, struct site_serial own);
-/* The serial of the next version. held_number: the highest serial that a host has reported. */
+/* Returns the serial of the next version: the time, or more if the store or a host has a higher
+ * serial. held_number is the highest serial that a host has reported. */
 struct site_serial site_serial_next(struct site_serial stored, int64_t held_number, int64_t now_ms);
 
 #endif

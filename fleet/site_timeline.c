@@ -133,7 +133,8 @@ const char *site_entry_fate(const struct site_timeline *t, const struct site_ent
     if (e->is_running) {
         return "running";
     }
-    /* The command notes the outcome only when the hosts have the version. */
+    /* The command notes the outcome only once the hosts have the version, so the live version
+     * may still lack one. */
     if (e == t->live && (outcome == VERSION_ARRIVED || outcome == VERSION_UNKNOWN)) {
         return "live";
     }

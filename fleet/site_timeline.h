@@ -21,7 +21,7 @@ struct site_entry {
 struct site_timeline {
     struct site_entry *entries; /* the newest first */
     size_t n;
-    const struct site_entry *live, *running; /* or NULL */
+    const struct site_entry *live, *running; /* the live version and the running apply, or NULL */
     const struct site_entry *failed; /* the last apply or restart, if it has failed; or NULL */
     struct arena memory;
 };
@@ -47,9 +47,11 @@ const struct site_entry *site_timeline_find(const struct site_timeline *t, int64
 const struct site_entry *site_timeline_way_back(const struct site_timeline *t);
 /* The number that the entry has, or would have had. 0 for a restart. */
 int64_t site_entry_number(const struct site_entry *e);
-/* The outcome for people: also "live" and "rolled back". The entry belongs to t. */
+/* Returns the outcome in a word for people, which may also be "live" or "rolled back". The entry
+ * must belong to t. */
 const char *site_entry_fate(const struct site_timeline *t, const struct site_entry *e);
-/* A failed apply has no number once a version has taken this number. */
+/* Returns whether to show this failed apply without a number, because a version has taken that
+ * number since. */
 bool site_entry_hides_number(const struct site_timeline *t, const struct site_entry *e);
 
 #endif

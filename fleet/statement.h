@@ -47,16 +47,17 @@ struct statements {
     size_t n;
 };
 
-/* SHA-256 in hex digits. */
+/* Returns the SHA-256 of the bytes as hex digits, in the arena. */
 const char *statement_digest(struct arena *a, struct bytes bytes);
 /* Appends the text for the signer. */
 void statement_format(const struct statement *s, struct strbuf *out);
-/* Takes any bytes. False unless they are a result of statement_format. */
+/* Parses the text of a statement without its signature. Returns false unless it is complete, and
+ * exactly as statement_format writes it. */
 bool statement_parse(struct arena *a, struct bytes text, struct statement *ret);
 /* Returns the statement in the stored bytes. Its serial is 0 unless the signature is valid. The
  * key may be anybody's, so check it with statement_is_by. */
 struct statement statement_read(struct arena *a, struct bytes stored);
-/* Whether its key and each key in `from` are among these signers. */
+/* Returns whether its key and each key in `from` are among these signers. */
 bool statement_is_by(const struct statement *s, struct pairs signers);
 
 /* Adds a stored statement to the list, unless it is invalid or is there already. */

@@ -28,7 +28,7 @@ void turnout_add_asked(struct turnout *t, const char *group, bool is_mute);
  * changes. */
 void turnout_add_changed(struct turnout *t, const struct apply_host *h);
 void turnout_drop(struct turnout *t, const struct apply_host *h);
-/* A group that has lost more than half of its hosts, or NULL. */
+/* Returns a group that has lost more than half of its hosts, or NULL. */
 const struct group_turnout *turnout_find_deserted(const struct turnout *t);
 void turnout_deinit(struct turnout *t);
 

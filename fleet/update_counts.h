@@ -28,6 +28,7 @@ struct update_counts update_counts_read(const struct json_t *record);
 /* Adds the field "updates" to the record, unless all counts are 0. */
 void update_counts_write(const struct update_counts *c, struct json_t *record);
 void update_counts_add(struct update_counts *sum, const struct update_counts *more);
+/* Returns the sum of all outcomes but UPDATE_DONE. */
 int64_t update_counts_reloads(const struct update_counts *c);
 
 #endif

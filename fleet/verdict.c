@@ -35,7 +35,8 @@ static bool covers(struct texts scopes, struct bytes key)
     return scopes_cover(scopes.items, scopes.n, key);
 }
 
-/* A service from the store follows whole layers, but sees only its own settings in them. */
+/* Returns the key as the service sees it. A service from the store watches the whole layers of
+ * its groups and its host, and sees their keys without the layer's prefix. */
 static struct bytes setting_of(const struct service_line *s, struct bytes key)
 {
     return s->from[0] != '\0' ? layered_key_parse(key).setting : key;
@@ -182,7 +183,8 @@ bool verdict_concerns_service(struct written_change *c, const struct service_lin
     return goal_of_keys(c, line).kinds != 0;
 }
 
-/* A version puts a notice into each group that it touches, and all services of a host follow it. */
+/* Returns the revision that the service must reach. A version puts a notice into each group that
+ * it touches, and all services of the site follow that key, so they must reach this version too. */
 static struct goal goal_of(
     struct written_change *c, const struct verdict_host *host, const struct service_line *s)
 {
@@ -242,7 +244,8 @@ static bool has_arrived(const struct service_line *s, struct goal g)
     int taken = (s->has_live ? KIND_LIVE : 0) | (s->has_own ? KIND_OWN : 0);
     bool has_some_files = s->state == SERVICE_RENDER_ERROR || s->state == SERVICE_MISSING_KEY;
 
-    /* Live keys flow during an outage, and are not its cause. */
+    /* An unhealthy service still gets its live keys, and they have not caused the outage. So
+     * they have arrived once the files have them. */
     if (s->state == SERVICE_UNHEALTHY && g.kinds == KIND_LIVE && !g.is_of_site) {
         return s->rendered_revision >= g.revision || (s->has_live && s->revision >= g.revision);
     }
@@ -292,7 +295,8 @@ static bool has_begun_with_change(
     if (before->state != SERVICE_OK) {
         return false;
     }
-    /* It has passed verify with new files, and has died since. */
+    /* The service has passed verify with the new files, and has died since, so the change is to
+     * blame. */
     if (s->state == SERVICE_UNHEALTHY && s->file_changed_ms > before->file_changed_ms) {
         return true;
     }
@@ -367,7 +371,8 @@ static enum arrival_state judge(const struct written_change *c, const struct ver
     if (g.is_of_site && (s->state == SERVICE_CONFIG_ERROR || s->state == SERVICE_NO_KEYS)) {
         return ARRIVAL_REFUSED;
     }
-    /* A site brings its permissions, and the agent soon finds them. */
+    /* A version brings its own permissions, and the agent soon finds them, so wait. After a put,
+     * nothing will change this state. */
     if (s->state == SERVICE_DENIED || s->state == SERVICE_NO_KEYS) {
         return g.is_of_site ? ARRIVAL_WAITING : ARRIVAL_BROKEN;
     }

@@ -28,7 +28,8 @@ struct written_change {
     struct tree redefined;
     /* For a version of the site: all services count, and not only the changed services. */
     bool needs_all_services;
-    /* A rollback has arrived with its files, even if a service still fails its tests. */
+    /* A rollback counts as arrived once a service has its files, even if the service still fails
+     * its tests. */
     bool is_rollback;
     json_t *goals; /* owned; a cache */
 };
@@ -85,17 +86,17 @@ struct service_verdict verdict_on_service(
 /* Returns the verdict on the host, with the service that decides it. Free it with
  * verdict_deinit. */
 struct verdict verdict_on_host(struct written_change *c, const struct verdict_host *host);
-/* Whether the service follows a key of the change. */
+/* Returns whether the service follows a key of the change. */
 bool verdict_concerns_service(struct written_change *c, const struct service_line *line);
 /* Returns a key of the host or its group which its services read in place of a written key; or
  * empty bytes. Borrowed from c. */
 struct bytes verdict_hiding_key(const struct written_change *c, const struct host_record *record);
-/* A verdict with the state and the reason of this service. */
+/* Returns a verdict with this state, which names the service and its reason. */
 struct verdict verdict_by_service(enum arrival_state state, const struct service_line *line);
 void verdict_deinit(struct verdict *v);
 
-/* Whether a change of these keys is to blame for a name that a set leaves out: the name is new
- * since `before` (may be NULL), or is a part of a key. A cut list may hide such a name. */
+/* Returns whether a change of these keys is to blame for a name that a set leaves out: the name
+ * is new since `before` (may be NULL), or is a part of a key. A cut list may hide such a name. */
 bool verdict_blames_left_out(
     const struct tree *keys, const struct service_line *before, const struct reason *reason);
 

@@ -26,7 +26,8 @@ static bool is_refusing(const struct service_line *s, int64_t changed_at)
     if (state != HOST_REFUSED && state != HOST_HELD) {
         return false;
     }
-    /* Without any earlier files, the host is broken. */
+    /* A host with a defect, or one that never had files, is broken. That says nothing about the
+     * version. */
     if (s->reason.is_host_defect || s->rendered_revision == 0) {
         return false;
     }
@@ -43,7 +44,8 @@ void outcome_tally_add(
     if (record == NULL || record->head.site_revision < changed_at) {
         return;
     }
-    if (host_record_is_ok(record) && (t->is_used || !is_concerned)) { /* its lines add nothing */
+    /* Skip the parsing of its lines, which could not change the tally. */
+    if (host_record_is_ok(record) && (t->is_used || !is_concerned)) {
         return;
     }
     host_record_for_each (s, record) {

@@ -23,7 +23,7 @@ enum version_outcome {
 };
 extern const char *const version_outcome_names[VERSION_OUTCOMES];
 
-/* VERSION_UNKNOWN for any other text. */
+/* Returns the outcome with this name, or VERSION_UNKNOWN for any other text. */
 enum version_outcome version_outcome_find(const char *name);
 /* Returns whether a rollback without a number may choose a version with this outcome. */
 bool version_outcome_has_worked(enum version_outcome outcome);

@@ -16,7 +16,7 @@ struct version_place {
     int64_t reverts_until;
 };
 
-/* Whether this revert undoes the version with that `planned_at`. */
+/* Returns whether this revert undoes the version with that `planned_at`. */
 static inline bool version_place_undoes(struct version_place revert, int64_t planned_at)
 {
     const int64_t end = revert.reverts_until != 0 ? revert.reverts_until : revert.planned_at;

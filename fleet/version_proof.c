@@ -79,7 +79,8 @@ bool version_proof_covers(const struct version_proof *p, struct bytes key, int64
 {
     int64_t id;
 
-    /* A put that its canary has refused must not reach all hosts along with the version. */
+    /* A forced rollback has had no canary, so it covers only the keys that a version has
+     * written. A put that its canary has refused must not reach all hosts along with it. */
     if (mod_revision != 0 && p->is_forced) {
         _cleanup_free_ char *revision = xasprintf("%" PRId64, mod_revision);
 

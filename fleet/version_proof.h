@@ -31,6 +31,7 @@ struct version_proof {
     size_t n_deleted;
 };
 
+/* Returns the checksum by which `deleted` names a key. */
 int64_t version_proof_id(struct bytes key);
 struct version_proof version_proof_parse(struct arena *a, struct bytes text, int64_t mod_revision);
 /* Returns the text to store, which the caller frees. */

@@ -1,4 +1,5 @@
-/* All releases with sites read these records, so fields only come, and keep their meaning. */
+/* Commands of other releases read these records too, so fields may be added, but must keep their
+ * meaning. */
 #include "version_record.h"
 
 static void read_secrets(struct arena *a, const json_t *list, struct version_record *v)
@@ -173,7 +174,8 @@ const struct version_record *versions_last_good(const struct versions *v, size_t
     return NULL;
 }
 
-/* A version without changes is a repair, or a second try for the failed hosts. */
+/* Returns whether this version has the same contents as the one before it. It is then a repair,
+ * or a second try for the failed hosts. */
 static bool repeats_earlier(const struct versions *v, size_t i)
 {
     return i + 1 < v->n && v->all[i].changes.n == 0 &&

@@ -77,7 +77,8 @@ char *version_record_format(const struct version_record *v);
 char *version_record_format_public(const struct version_record *v);
 /* The revision at which the store got this secret of the version. */
 int64_t version_secret_revision(const struct version_record *v, const struct version_secret *s);
-/* As whom the store has authenticated the author, or else the author's own name. */
+/* Returns the name under which the store has authenticated the author, or else the author's own
+ * name. */
 static inline const char *version_record_user(const struct version_record *v)
 {
     return v->user[0] != '\0' ? v->user : v->author;
@@ -99,9 +100,9 @@ struct versions {
 
 void versions_deinit(struct versions *v);
 #define _cleanup_versions_ _cleanup_(versions_deinit)
-/* NULL if there is no such version. */
+/* Returns the version with this number, or NULL. */
 const struct version_record *versions_get(const struct versions *v, int64_t number);
-/* The newest good version from this position on; or NULL. */
+/* Returns the newest version that has worked, from the position `from` on, or NULL. */
 const struct version_record *versions_last_good(const struct versions *v, size_t from);
 /* Returns the target of a rollback without a number: the newest version that has worked before
  * the current one, not counting repetitions of the current contents. Returns NULL if there is

@@ -15,13 +15,14 @@ enum {
     BAKE_MS_MAX = 24 * 3600 * 1000,
 };
 
-/* After each wave, so many changed hosts of a group have the version, with the canaries. */
+/* The sizes of the waves. Each says how many changed hosts of a group have the version after
+ * that wave, counting the canaries. */
 struct wave_sizes {
     struct amount all[WAVE_SIZES_MAX];
     size_t n;
 };
 
-/* {0}: all hosts follow the canaries at once. */
+/* With {0}, all hosts follow the canaries at once. */
 struct wave_rules {
     struct wave_sizes sizes;
     uint64_t bake_ms;                      /* the wait after the canaries, and after each wave */
@@ -33,9 +34,9 @@ int wave_sizes_parse(const char *text, struct wave_sizes *ret, struct err *reter
 int wave_bake_parse(const char *text, uint64_t *ret_ms, struct err *reterr);
 int wave_spread_parse(const char *text, struct wave_rules *rules, struct err *reterr);
 
-/* Whether any option is set. */
+/* Returns whether any option is set. */
 bool wave_rules_are_set(const struct wave_rules *rules);
-/* The zone of a host with these labels, such as "zone=a,rack=7"; "" if it has none. */
+/* Returns the zone of a host with these labels, such as "zone=a,rack=7", or "" if it has none. */
 const char *wave_zone_of(struct arena *a, const struct wave_rules *rules, const char *labels);
 
 #endif

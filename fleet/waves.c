@@ -1,5 +1,5 @@
-/* A batch is chosen only when the batch before it has ended, so a pace needs no count of the busy
- * hosts. */
+/* Chooses batches. A batch is chosen only when the batch before it has ended, so a pace needs no
+ * count of the busy hosts. */
 #include "waves.h"
 
 bool wave_is_paced(const struct apply_host *h)

@@ -10,7 +10,7 @@
 /* Returns whether the host has a changed service that restarts its program or has a pace. A host
  * on which no changed service works is never paced. */
 bool wave_is_paced(const struct apply_host *h);
-/* Whether a wave still has to call it. */
+/* Returns whether a wave still has to call it. */
 bool wave_awaits(const struct apply_host *h);
 /* Compares two hosts as strcmp does: by the group `first` and by `order`. Among equals, a host
  * that has failed in the last apply goes first. */

@@ -82,7 +82,8 @@ static int read_directory(struct apply *a, struct wanted *w)
     if (r == 0 && w->site.faults.len > 0) {
         r = err_set(&a->error, -EINVAL, "%sNothing is written.", strbuf_cstr(&w->site.faults));
     }
-    if (r == -EINVAL) { /* -o json and the log keep the whole text */
+    /* -o json and the log keep the whole text; the terminal has shown it already. */
+    if (r == -EINVAL) {
         apply_result_set_error(&a->result, a->error.text);
         return err_set(&a->error, r, "correct the site, and try again. Nothing is written.");
     }
@@ -173,7 +174,7 @@ static int take_lock(struct apply *a)
         return 0;
     }
     r = plan_queue_take_lock(queue, a->cli->rpc, a->store.is_busy, &a->error);
-    if (r == CMD_SAID_NO) { /* a dry run can still compare */
+    if (r == CMD_SAID_NO) { /* the lock is busy, but a dry run can still compare without it */
         (void)err_copy(&a->lock_error, &a->error);
     } else if (r != 0) {
         return r == V3_REFUSED ? 0 : r; /* a later step says which permission is missing */
@@ -221,7 +222,8 @@ static int read_groups(struct apply *a)
         &a->store, a->cli->rpc, &a->first_round, find_known_site(a, &nearby), &a->error);
 
     if (r == V3_REFUSED && a->first_round.hosts == NULL) {
-        (void)arrival_try(a->cli, &a->error); /* names the missing permission */
+        /* This replaces the error by one that names the missing permission. */
+        (void)arrival_try(a->cli, &a->error);
     }
     if (a->store.user[0] != '\0') {
         a->record.user = text_keep(&a->memory, a->store.user);

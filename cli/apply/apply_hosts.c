@@ -19,7 +19,8 @@ static bool is_tested(const struct apply_host *h, const struct plan_line *line)
     return texts_have(h->groups, c->group);
 }
 
-/* No canary can stand for a host whose files are unknown, or wait for an operator. */
+/* Returns whether no canary can stand for this host: its new files are unknown, or a file
+ * shrinks and waits for an operator. */
 static bool is_unproven(const struct plan_line *line)
 {
     return line->canary.is_shrunk ||

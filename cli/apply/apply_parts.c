@@ -183,7 +183,8 @@ void apply_propose_pieces(struct apply *a, const struct site_group *g)
 
 /* ---- unused parts ---- */
 
-/* The new version pushes the oldest version out. */
+/* Returns how many of the stored versions stay. The new version pushes the oldest one out of a
+ * full log. */
 static size_t count_kept(const struct apply *a)
 {
     return MIN(a->store.versions.n, (size_t)VERSIONS_KEPT - 1);
@@ -273,8 +274,8 @@ void apply_want_parts(const struct apply *a, struct read_list *reads)
     }
 }
 
-/* Deletions take the room that the values leave in a usual request. The next version deletes the
- * rest. */
+/* Adds the deletions of unused parts, as far as the values leave room in a usual request. The
+ * next version deletes the rest. */
 static void add_deletions(const struct apply *a, json_t *unused, json_t *operations)
 {
     const size_t n_values = MIN(a->change.writes.n, (size_t)VALUES_TXN_USUAL_MAX);

@@ -98,7 +98,8 @@ static bool is_signature_accepted(const struct apply *a)
     return false;
 }
 
-/* Each host knows only itself. Only the command can tell a broken host from a bad version. */
+/* Decides which refusals are the fault of a broken host. Each host knows only itself, so only
+ * the command, which has all answers, can tell a broken host from a bad version. */
 static void correct_results(struct apply *a)
 {
     json_auto_t *passed = list_passed(&a->answers);

@@ -33,9 +33,8 @@ static bool hears_yes(const struct apply *a, const char *question)
     return input.revents != 0 && cmd_read_yes();
 }
 
-/* The coordinator looks for further hosts only after a wave, and there is none without a changed
- * host.
- */
+/* Returns whether the version changes any host. If not, there is no wave, after which the
+ * coordinator would look for returned hosts, so check_hosts must do that. */
 static bool has_changed_host(const struct apply *a)
 {
     host_table_for_each (h, a->turns.all) {

@@ -148,8 +148,8 @@ static void name_parts_without_hosts(struct apply *a)
     }
 }
 
-/* Names the changed services for which the site alone shows a gap in the tests. This comes
- * before the question, and in a dry run too. It does not fail --strict. */
+/* Names the changed services whose files nothing loads, since their reload is still to be written.
+ * This comes before the question, and in a dry run too. It does not fail --strict. */
 static void name_undecided(struct apply *a)
 {
     json_auto_t *all =
@@ -215,7 +215,8 @@ static bool may_cut_diffs(const struct apply *a)
     return a->policy.reads_directory && !a->change.signing.is_on && !a->options.skips_checks;
 }
 
-/* The commands of a service run as root, so its diff is never cut. */
+/* Copies the rows, and shortens each long diff. The commands of a service run as root, so the
+ * diff of a service file is never cut. */
 static void cut_diffs(const struct apply *a, struct bytes rows, struct strbuf *out)
 {
     enum { LINES_MAX = 40 };
@@ -262,7 +263,8 @@ void apply_report_changes(struct apply *a)
     }
     change_rows_add(&a->change, ROWS_STORED, &a->result);
     if (!a->change.is_compared) {
-        strbuf_clear(&a->result.text); /* half a list would mislead */
+        /* The comparison has failed, and half a list would mislead. */
+        strbuf_clear(&a->result.text);
         return;
     }
     apply_keep_diff(a);

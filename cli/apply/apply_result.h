@@ -28,19 +28,19 @@ struct apply_result {
     json_t *files, *values, *rights, *kept_services, *given_up, *untested, *warnings; /* arrays */
     json_t *unverified; /* NULL, or rows as in `files` and `values`, against the verified version */
     json_t *stops;      /* an array with the causes that have stopped the apply */
-    json_t *messages;   /* an array; site_message.h */
+    json_t *messages;   /* an array of the messages of site_message.h */
     json_t *unproven;   /* like `untested`, for gaps in a version that counts as tested */
     json_t *setups;     /* like `untested`, for the setups that have run */
     json_t *gaps;       /* {SERVICE: {REASON: {HOST: {}}}}, until these gaps go into `unproven` */
     json_t *undrained;  /* as `gaps`; each host is true once it is printed */
     json_t *closed_gaps; /* an object whose keys are the reasons that no longer count */
-    json_t *plan, *arrival, *revert, *waves, *troubles; /* or NULL */
+    json_t *plan, *arrival, *revert, *waves, *troubles; /* each may be NULL */
 };
 
 struct apply_result apply_result_make(bool is_json);
 void apply_result_deinit(struct apply_result *r);
 
-/* Prints the collected text, and this text. */
+/* Prints the text that was collected so far, and then this text. With -o json, it drops both. */
 _printf_(2, 3) void apply_result_say(struct apply_result *r, const char *format, ...);
 /* Prints each line as a message of this severity, unless it was printed before, and keeps it for
  * the JSON. */

@@ -46,7 +46,7 @@ static bool is_version(const struct apply *a, int64_t revision)
     return false;
 }
 
-/* Whether the refused change has come from earlier versions, and has no put in it. */
+/* Returns whether the refused change has come from earlier versions, and has no put in it. */
 static bool holds_version(const struct apply *a, const struct open_rollout *r)
 {
     const struct rollout_record *record = &r->entry.record;

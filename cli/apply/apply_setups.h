@@ -7,7 +7,7 @@
 
 #include "apply_state.h"
 
-/* Whether a live, unpaused host has left a setup for later. */
+/* Returns whether a live, unpaused host has left a setup for later. */
 bool apply_has_left_setups(const struct apply *a);
 /* Call this after the plan. It names the due setups and the checks that wait for them, the
  * setups left for later, and in a rollback the setups that it does not undo. */

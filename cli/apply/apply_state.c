@@ -6,7 +6,8 @@
 #include "snapshot_fetch.h"
 #include "user_name.h"
 
-/* Cuts a long message between two characters. */
+/* Returns the message, escaped and in the arena. A long message is cut, but never within a UTF-8
+ * character. */
 static const char *keep_message(struct apply *a, const char *text)
 {
     enum { MESSAGE_BYTES_MAX = 200 };

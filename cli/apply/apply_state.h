@@ -164,7 +164,8 @@ static inline int64_t apply_number(const struct apply *a)
 /* ---- apply_state.c ---- */
 
 void apply_init(struct apply *a, struct cli *cli, const struct apply_options *options);
-/* Without -m, the subject of a new commit is the message. */
+/* Makes the subject of the commit the message of the version, unless that commit is live
+ * already. */
 void apply_take_subject(struct apply *a);
 void apply_deinit(struct apply *a);
 #define _cleanup_apply_ _cleanup_(apply_deinit)
@@ -178,10 +179,11 @@ int apply_fetch(struct apply *a, struct needs *needs);
 void apply_find_user(struct apply *a);
 /* Ends the output of a command that has lost the store, with the fate of the version. */
 void apply_say_lost(struct apply *a, char *fate_consume);
+/* Returns whether standard input is a terminal, and the output is not JSON. */
 bool apply_can_ask(const struct apply *a);
 /* Returns whether a person can be asked, and --yes is not given. */
 bool apply_asks_person(const struct apply *a);
-/* Whether the plan has a bundle for this group, which may be NULL. */
+/* Returns whether the plan has a bundle for this group. `g` may be NULL. */
 bool apply_proposes(const struct apply *a, const struct site_group *g);
 /* Returns how long the command waits for a running host that does not answer. */
 uint64_t apply_silence_ms(const struct apply *a);
@@ -245,9 +247,10 @@ int apply_compare_roles(struct apply *a, struct role_changes *ret);
 /* Fails if the version needs new groups or permissions that only root may grant, and the user is
  * not root. */
 int apply_check_user(struct apply *a);
-/* Whether a plan would show a secret to a group whose services do not name it. */
+/* Returns whether a plan would show a secret to a group whose services do not name it. */
 bool apply_would_leak(const struct apply *a);
-/* Whether this group has hosts, which cannot test the version before apply_grant_early. */
+/* Returns whether this group has hosts, and lacks a permission that they need to test the
+ * version. apply_grant_early ends that. */
 bool apply_awaits_grant(const struct apply *a, const char *group);
 /* Gives the groups with hosts their new permissions, so that they can test the version. */
 int apply_grant_early(struct apply *a);
@@ -259,7 +262,7 @@ int apply_mark_secrets(struct apply *a);
 /* Before the write: creates the new groups, stores the new secret prefixes, and grants the
  * permissions. */
 int apply_grant(struct apply *a);
-/* Whether the groups keep permissions that the site no longer needs. */
+/* Returns whether the groups keep permissions that the site no longer needs. */
 bool apply_has_unused_permissions(const struct apply *a);
 /* If the site is current, this revokes the permissions that it no longer needs. Otherwise it
  * undoes the command's own edits. It adds the edits to *ret, so the caller can name those that
@@ -272,7 +275,7 @@ int apply_revoke(struct apply *a, bool is_current, struct role_edits *ret);
 int apply_upload_pieces(struct apply *a);
 /* After apply_upload_pieces: adds the group's pieces that the store still lacks to the proposal. */
 void apply_propose_pieces(struct apply *a, const struct site_group *g);
-/* Whether the missing parts are too large for the txn of the version. */
+/* Returns whether the missing parts are too large for the txn of the version. */
 bool apply_has_large_parts(const struct apply *a);
 /* Adds the reads of apply_write_parts. */
 void apply_want_parts(const struct apply *a, struct read_list *reads);
@@ -326,8 +329,8 @@ void apply_show_summary(struct apply *a);
 
 /* ---- apply_plan_verdict.c ---- */
 
-/* Whether each host that takes part must answer the plan, and must be able to read what it needs.
- */
+/* Returns whether each host that takes part must answer the plan, and must be able to read what
+ * it needs. */
 bool apply_needs_answers(const struct apply *a);
 /* Marks a refusing host as broken if the live version fails there too. Returns whether the plan
  * has passed. */
@@ -351,7 +354,7 @@ size_t apply_find_edits(struct apply *a);
 
 /* Makes turns.all from the answers to the plan and the records. */
 void apply_find_hosts(struct apply *a);
-/* NULL if turns.all has no such host. */
+/* Returns the host in turns.all with this name, or NULL. */
 struct apply_host *apply_host_named(const struct apply *a, const char *name);
 /* Adds a host that has missed the plan, if this answer has a changed service. Pointers to hosts
  * become invalid. */
@@ -427,7 +430,7 @@ enum {
     ROLLBACK_STAYS = APPLY_BEGINS_AGAIN + 1
 }; /* there is nothing to roll back, and the user knows */
 
-/* Whether the user has named no version, so the command chooses its target. */
+/* Returns whether the user has named no version, so the command chooses its target. */
 bool rollback_lacks_number(const struct apply *a);
 /* Fails if the named version does not exist, or if the command must not guess its target. It
  * runs before the lock is taken, since a rollback that fails here must not end a running apply. */
@@ -475,7 +478,8 @@ struct followed apply_follow(struct apply *a);
 
 /* ---- apply_rollouts.c ---- */
 
-/* Before apply_follow: whether a service of the site had refused or held a change at the start. */
+/* Returns whether a service of the site had refused or held a change when the command began.
+ * Call it before apply_follow. */
 bool apply_has_stuck_services(const struct apply *a);
 /* Lets such services try an earlier version again, and waits for the result. A dry run only names
  * them. */

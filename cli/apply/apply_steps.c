@@ -334,7 +334,7 @@ static int end_written_plan(struct apply *a)
 
 static const struct step {
     int (*run)(struct apply *a);
-    bool (*is_due)(const struct apply *a); /* NULL: always */
+    bool (*is_due)(const struct apply *a); /* NULL if the step always runs */
 } steps[] = {
     {spare_history, NULL},
     {confirm_signing, NULL},

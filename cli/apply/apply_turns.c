@@ -746,7 +746,8 @@ int apply_take_turns(struct apply *a)
     c->on_result = on_result;
     c->data = &s;
     coordinator_init(c);
-    /* The proof of a revert needs a plan, even if no host can take it now. */
+    /* A rollback opens its plan even if no host can take the version now, since its record of
+     * tests needs the number of a plan. */
     if (c->choice.n > 0 || (a->policy.is_lenient && a->answers.n > 0)) {
         r = apply_calls_begin(&s.calls);
         if (r != 0) {

@@ -1,4 +1,4 @@
-/* Files come first, then values, and then permissions. */
+/* Makes the rows of a change set: first the files, then the values, and then the permissions. */
 #include "change_rows.h"
 
 #include "catalog_keys.h"
@@ -188,7 +188,8 @@ static void add_values(const struct changeset *c, enum row_form form, struct app
 
 /* ---- permissions ---- */
 
-/* A key and the keys below it share a row. */
+/* Returns whether this permission gets a row of its own. A key has none if the list also has the
+ * prefix below it. */
 static bool has_row(struct texts keys, const char *key)
 {
     _cleanup_free_ char *below = scope_below(key);

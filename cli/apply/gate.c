@@ -1,4 +1,5 @@
-/* The lists of hosts are files, since a large fleet would not fit into the environment. */
+/* Runs the gate. It gets the lists of hosts as files, since a large fleet would not fit into the
+ * environment. */
 #include "gate.h"
 
 #include <errno.h>

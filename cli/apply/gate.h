@@ -14,7 +14,7 @@ struct gate {
     const char *command;
     int64_t version;
 
-    pid_t pid;       /* 0: it does not run */
+    pid_t pid;       /* its process; 0 if it does not run */
     char *directory; /* the directory with the lists of hosts, or NULL; owned */
 };
 
@@ -25,7 +25,7 @@ int gate_start(
     struct gate *g, const struct coordinator *c, struct host_list canaries, struct err *reterr);
 /* Returns its exit code as a shell reports it, or -1 while it runs. */
 int gate_look(struct gate *g);
-/* Ends a running command. */
+/* Sends SIGTERM to a running command, and does not wait for it. */
 void gate_end(struct gate *g);
 void gate_deinit(struct gate *g);
 

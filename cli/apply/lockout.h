@@ -28,7 +28,7 @@ struct lockout {
     size_t n_seen; /* how many of ssh_hosts were tried; a baseline logs in to the last of them */
     const char *why_not;  /* why the login is untested so far */
     const char *ssh_host; /* the chosen host, as the user names it for ssh */
-    const char *host;     /* the same host in Decree */
+    const char *host;     /* the name of the same host in Decree */
     enum route_kind baseline;
     struct login_probe probe;
     uint64_t retry_ms;
@@ -40,7 +40,7 @@ int lockout_begin(struct lockout *l);
 /* Call this before each step of the coordinator. It advances the test, and stops the coordinator
  * if the login fails. */
 int lockout_step(struct lockout *l);
-/* Whether the coordinator must wait for the result. */
+/* Returns whether the coordinator must wait for the result. */
 bool lockout_is_testing(const struct lockout *l);
 /* Call it before the write. Prints a line `untested` if no host has had the version. */
 void lockout_give_up(struct lockout *l);

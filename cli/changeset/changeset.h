@@ -95,7 +95,8 @@ struct way_back {
     /* The puts that stood in place of the target's values; is_skipped marks a deletion. */
     struct tree puts;
     bool is_doubtful; /* a person should look at the notices first */
-    /* The new version brings back a version that a rollback has undone. Both may be NULL. */
+    /* If the new version brings back an undone version, these are that version and the rollback
+     * that has undone it. Otherwise both are NULL. */
     const struct version_record *returning, *undone_by;
 };
 
@@ -160,7 +161,7 @@ struct changeset {
     struct stop *stops; /* the command adds the stops of the hosts */
     size_t n_stops;
 
-    /* The new version. */
+    /* These members describe the new version. */
     struct site site;
     struct strbuf packed; /* the files of the site, packed for the store */
     struct tree derived;  /* the keys that the command derives; see site_derived.h */
@@ -204,7 +205,7 @@ size_t values_count_bytes(const struct changeset *c);
 
 /* Returns whether the group's SITE_CURRENT, which names its bundle, would change. */
 bool changeset_changes_group(const struct changeset *c, const struct site_group *g);
-/* Whether the files, the values or the permissions of this group change. */
+/* Returns whether the files, the values or the permissions of this group change. */
 bool changeset_concerns_group(const struct changeset *c, const struct site_group *g);
 /* Returns whether all hosts must see this version, because the store has gone back or the
  * signature must be renewed. Even an unchanged site is then tested and written. */
@@ -212,7 +213,7 @@ bool changeset_concerns_all(const struct changeset *c);
 /* Returns the groups whose hosts must read this version. With asks_all, that includes each group
  * of the site. */
 struct texts changeset_touched(const struct changeset *c, bool asks_all, struct arena *memory);
-/* The new, changed and removed services of a group. */
+/* Returns the names of the new, changed and removed services of a group. */
 struct texts changeset_redefined(
     const struct changeset *c, const struct site_group *g, struct arena *memory);
 /* Returns each service whose files or values change, as GROUP/NAME. For a very long list, it
@@ -236,7 +237,7 @@ struct role_change role_changes_find(struct role_changes changes, const char *gr
 
 /* ---- signing (trust.c, signers.c) ---- */
 
-/* Whether pinned hosts would take a rollback to this version. True for an unsigned site. */
+/* Returns whether pinned hosts would take a rollback to this version. True for an unsigned site. */
 bool changeset_trusts_version(const struct changeset *c, const struct version_record *v);
 bool changeset_changes_signers(const struct changeset *c);
 

@@ -94,7 +94,7 @@ static bool is_tree(const char *dest)
     return dest[0] != '\0' && dest[strlen(dest) - 1] == '/';
 }
 
-/* Whether some host gets the file from `before`, and not from `after`. */
+/* Returns whether some host gets the file from `before`, and not from `after`. */
 static bool is_lost(
     const struct site_group *before, const struct site_group *after, const char *dest)
 {
@@ -119,7 +119,7 @@ static bool is_lost(
     return false;
 }
 
-/* Whether the tree stays, and the new version lacks any of its files. */
+/* Returns whether the tree stays, and the new version lacks any of its files. */
 static bool loses_files(const struct listing *l, const char *tree)
 {
     const json_t *unused;
@@ -137,7 +137,7 @@ static bool loses_files(const struct listing *l, const char *tree)
     return false;
 }
 
-/* Whether a section with a dest below the tree goes. */
+/* Returns whether a section with a dest below the tree goes. */
 static bool loses_sections(const struct listing *l, const char *tree)
 {
     const json_t *section;
@@ -263,7 +263,8 @@ static bool is_kept_in(const struct given_up *list, const char *dest)
     return removed == NULL || !removed->is_gone;
 }
 
-/* Other sections may take over each file of a tree, as when its only file becomes a template. */
+/* Returns whether other sections take over each file of a tree that goes, as when its only file
+ * becomes a template. */
 static bool keeps_all_files(const struct listing *l, const char *tree)
 {
     const json_t *unused;
@@ -452,7 +453,8 @@ static bool ends_keeping(const struct listing *l, const struct given_up_line *li
     return is_kept_in(&l->earlier, line->dest);
 }
 
-/* After a rollback, only the files that its target has removed are still gone. */
+/* Adds the lines of a rollback. Afterwards, only the files that its target had removed still
+ * count as gone. */
 static void go_back(struct listing *l)
 {
     for (size_t i = 0; i < l->next.n; i++) {

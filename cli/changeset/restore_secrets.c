@@ -31,7 +31,8 @@ static bool covers(const json_t *scopes, struct bytes key)
     return false;
 }
 
-/* A merge keeps the later changes of a service, and these may need the secret. */
+/* Returns whether a service that a later version has changed may read this secret. A merge keeps
+ * these later changes, so it must not delete the secret. */
 static bool later_version_may_read(const struct changeset *c, struct bytes key)
 {
     const struct site *now = &c->store->last;
@@ -68,7 +69,8 @@ static bool is_of_versions(const struct changeset *c, struct bytes key)
     if (recorded == NULL || now->revision != recorded->revision) {
         return way_back_undoes(c, writer);
     }
-    /* A later version has written the supplied value again, so only a new value is undone. */
+    /* A version after the undone one has written the secret again. So there is something to undo
+     * only if its value differs from the target's. */
     if (writer != NULL && writer->number > c->back.undone->number) {
         return !version_secrets_equal(tree_find(&c->back.secrets, key), recorded);
     }

@@ -96,7 +96,8 @@ static void count_undone(struct four_trees t, struct undone *undone)
     }
 }
 
-/* A secret counts only if the command supplies it. */
+/* Counts the undone changes of secrets. Only the secrets that this command supplies can repeat
+ * them. */
 static void count_secrets(const struct changeset *c, const struct tree *left, struct undone *undone)
 {
     for (const struct tree_entry *e = left->entries; e < left->entries + left->n; e++) {

@@ -63,7 +63,7 @@ void secret_record_need(struct changeset *c, const struct tree_entry *recorded)
     }
 }
 
-/* Whether the last version got this value. Without a digest, only the history knows. */
+/* Returns whether the last version got this value. Without a digest, only the history knows. */
 static bool is_recorded(struct changeset *c, const struct tree_entry *recorded, struct bytes value)
 {
     struct past_value past;
@@ -90,7 +90,8 @@ static void adopt_secret(struct changeset *c, struct key_change k)
     note_value(c, VALUE_SECRET_ADOPTED, k);
 }
 
-/* If a rollback restores a renewed secret, the result is the target's entry for it; else NULL. */
+/* Returns the target's entry for a secret if the rollback restores a later renewal of it, and
+ * else NULL. */
 static const struct tree_entry *find_renewed(const struct changeset *c, struct key_change k)
 {
     const struct tree_entry *of_target = tree_find(&c->back.secrets, k.key);
@@ -148,7 +149,8 @@ static const struct version_record *find_former(const struct changeset *c, struc
     return NULL;
 }
 
-/* Secrets are not in git, so a current checkout may come with an old copy of them. */
+/* Adds a stop if --secrets has a value that an earlier version had. Secrets are not in git, so a
+ * current checkout may come with an old copy of them. */
 static void find_stale_copy(struct changeset *c, struct key_change k)
 {
     const struct version_record *former = find_former(c, k);

@@ -19,10 +19,11 @@ struct states {
 
 /* Adds the reads that the next two functions need. `recorded` may be NULL. */
 void secret_record_need(struct changeset *c, const struct tree_entry *recorded);
-/* Whether the store has the secret as the last version has left it. `now` may be NULL. */
+/* Returns whether the store has the secret as the last version has left it. `now` may be NULL. */
 bool secret_record_matches(
     struct changeset *c, const struct tree_entry *recorded, const struct tree_entry *now);
-/* Whether the supplied value differs from the value of the last version. `recorded` may be NULL. */
+/* Returns whether the supplied value differs from the value of the last version. `recorded` may
+ * be NULL. */
 bool secret_record_is_new(
     struct changeset *c, const struct tree_entry *recorded, struct key_change k);
 

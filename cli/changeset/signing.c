@@ -56,7 +56,8 @@ static bool is_known_group(const struct changeset *c, const char *name)
         (base != NULL && site_find_group(base, name) != NULL);
 }
 
-/* A group with only secrets needs a bundle for their digests. */
+/* Adds each group that has signed secrets and no files to the site, since the digests of its
+ * secrets need a bundle. */
 static int add_groups_of_secrets(struct changeset *c)
 {
     const struct tree *secrets = &c->site.secrets.values;

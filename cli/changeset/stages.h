@@ -27,7 +27,7 @@ static inline bool is_secret(const struct changeset *c, struct bytes key)
     return secret_is_marked(bytes_make(c->marks.data, c->marks.len), key);
 }
 
-/* Whether hosts take this secret only with a signed digest. */
+/* Returns whether hosts take this secret only with a signed digest. */
 static inline bool signs_secret(const struct changeset *c, struct bytes key)
 {
     return c->signing.is_on && !site_is_unsigned_key(&c->site, key);
@@ -51,13 +51,14 @@ void way_back_need(struct changeset *c);
 /* Makes the site of a rollback. */
 int way_back_load(struct changeset *c);
 
-/* The site of the target. Until the comparison, this is the new site, unless that is a merge. */
+/* Returns the site of the rollback's target. Unless the rollback is a merge, this is the new
+ * site itself, which later stages change. */
 static inline const struct site *way_back_target(const struct changeset *c)
 {
     return c->policy.merges ? &c->back.before : &c->site;
 }
 
-/* Whether --only keeps any later version. */
+/* Returns whether --only keeps any later version. */
 bool way_back_is_partial(const struct changeset *c);
 /* Returns the version that has written this value of the store. Returns NULL for a put, or if
  * `now` is NULL. */
@@ -89,14 +90,17 @@ int target_keep_services(struct changeset *c);
 /* For a rollback: narrows the inferred keys of the target, since a prefix may have become secret
  * after it. */
 int target_narrow_keys(struct changeset *c);
+/* Tells the user the target of a rollback, and fails if its site has errors. */
 int target_announce(struct changeset *c);
 
 /* ---- trust.c ---- */
 
+/* Finds out whether the new version is signed, and which signers count. */
 int trust_begin(struct changeset *c);
 void trust_need(struct changeset *c);
+/* Finds the signed version from which the new version may take parts over. */
 int trust_find_base(struct changeset *c);
-/* Whether a value from the store may be the secret of the target. */
+/* Returns whether a value from the store may be the secret of the target. */
 bool trust_accepts_restored(const struct changeset *c, struct bytes key, struct bytes value);
 /* A rollback keeps `present_secrets`, and all secrets with --keep-secrets, as the current version
  * has signed them. */
@@ -120,9 +124,9 @@ void replaced_note(struct changeset *c, const struct states *s, bool is_written)
 /* The remaining functions serve a rollback. This one returns the oldest undone version that has
  * written the key and has kept its previous value, or NULL. */
 const struct version_record *replaced_first_writer(const struct changeset *c, struct bytes key);
-/* Whether the last undone write of this key has deleted a value of the site. */
+/* Returns whether the last undone write of this key has deleted a value of the site. */
 bool replaced_is_deleted(const struct changeset *c, struct bytes key);
-/* The undone version with the key's value at the end of the target; or NULL. */
+/* Returns the undone version that has kept the key's value from the end of the target, or NULL. */
 const struct version_record *replaced_source(const struct changeset *c, struct bytes key);
 /* Returns the value that the key had at the end of the target. PAST_UNREAD means that no version
  * has kept it. PAST_GONE means that only the store's history may have the target's secret. */
@@ -131,7 +135,7 @@ struct past_value replaced_find(const struct changeset *c, struct bytes key);
 /* ---- restore_puts.c ---- */
 
 void puts_need(struct changeset *c);
-/* Fills `back.puts`. */
+/* Finds the puts that the target had, and that the rollback restores. Fills `back.puts`. */
 int puts_restore(struct changeset *c);
 /* Decides whether a rollback may write this key, whether it is in conflict, and whether it gets
  * a kept put. */
@@ -140,7 +144,8 @@ void puts_judge(const struct changeset *c, struct states *s);
 /* ---- restore_secrets.c ---- */
 
 void restore_need(struct changeset *c);
-/* Fills the supplied secrets, and the rest of `back`. */
+/* Finds the secrets that a rollback restores, deletes or leaves alone. Rejects the rollback if a
+ * needed secret is lost. */
 int restore_secrets(struct changeset *c);
 
 /* ---- doubts.c ---- */
@@ -161,6 +166,7 @@ void returns_find(struct changeset *c);
 /* ---- stale_checkout.c ---- */
 
 void stale_checkout_need(struct changeset *c);
+/* Adds a stop if the checkout lacks the commit of a newer version, and would undo its work. */
 int stale_checkout_find(struct changeset *c);
 
 /* ---- placeholders.c ---- */
@@ -182,12 +188,13 @@ int files_check_partial(struct changeset *c);
 
 /* ---- secrets.c ---- */
 
-/* Fills `marks`, and checks --secrets. */
+/* Collects the secret prefixes of the store and the site in `marks`, and checks --secrets
+ * against them. */
 int secrets_check_supplied(struct changeset *c);
 void secrets_need(struct changeset *c);
-/* Fills `secrets`, and tells the site its secrets. */
+/* Decides which secrets stay as they are, fills c->secrets, and tells the site its secrets. */
 int secrets_decide(struct changeset *c);
-/* Whether a supplied list takes the place of this key. */
+/* Returns whether a supplied list takes the place of this key. */
 bool secrets_replace_list(const struct changeset *c, struct bytes key);
 
 /* ---- signing.c ---- */
@@ -200,10 +207,12 @@ void signing_review(struct changeset *c);
 /* ---- values.c ---- */
 
 void values_need(struct changeset *c);
+/* Decides for each key whether it is written, kept or in conflict. */
 int values_compare(struct changeset *c);
 
 /* ---- etcd_limits.c ---- */
 
+/* Rejects a version that etcd cannot hold, or cannot give the permissions for. */
 int etcd_limits_check(struct changeset *c);
 
 /* ---- old_agents.c ---- */

@@ -20,7 +20,8 @@ void stops_add_hazard(struct changeset *c, const struct hazard *h, const char *h
         [HAZARD_LOST_EDIT] = STOP_LOST_EDIT};
     _cleanup_free_ char *harm = hazard_describe(h);
     _cleanup_free_ char *cause = xasprintf("%s (on %s)", harm, hosts);
-    /* An unchanged site is stored already, and a further try only lets a host catch up. */
+    /* An unchanged site is stored already, and a further try only lets a host catch up. So a
+     * leak counts as old then, and stops nothing. */
     const bool is_stored = !c->differs && h->kind != HAZARD_LOST_EDIT;
 
     stops_add(
@@ -61,7 +62,8 @@ enum stop_effect stop_effect(const struct changeset *c, const struct stop *s)
     if (is_chosen_by_flag(c, s->kind)) {
         return EFFECT_NONE;
     }
-    /* No stored fault may block an urgent fix or a rollback. */
+    /* A fault that the live version has too must not block an urgent fix, and no cause blocks a
+     * rollback. */
     if (s->is_old || !c->policy.reads_directory || is_allowed_by_site(c, s->kind)) {
         return EFFECT_NAMED;
     }

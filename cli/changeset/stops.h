@@ -41,7 +41,7 @@ enum stop_effect {
     EFFECT_STOPS,
 };
 
-/* Copies the texts into the change set. */
+/* Adds a cause, with copies of its texts. */
 void stops_add(struct changeset *c, struct stop s);
 /* Adds a hazard that hosts have reported. `hosts` has their names, for the message. */
 void stops_add_hazard(struct changeset *c, const struct hazard *h, const char *hosts);
@@ -51,7 +51,8 @@ void stops_add_hazard(struct changeset *c, const struct hazard *h, const char *h
  * a question is asked about if a person is there and the command writes. All else stops the
  * apply. */
 enum stop_effect stop_effect(const struct changeset *c, const struct stop *s);
-/* The question at a terminal, without its question mark; NULL if no yes lifts such a stop. */
+/* Returns the question at a terminal, without its question mark, or NULL if no yes lifts such a
+ * stop. */
 const char *stop_question(enum stop_kind kind);
 /* Returns the further keys that the flag which lifts this kind of stop would replace or delete. */
 struct texts stop_side_effects(const struct changeset *c, enum stop_kind kind, struct arena *a);

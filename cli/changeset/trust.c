@@ -40,7 +40,7 @@ static void name_signer(
         pairs_get(c->signing.trust.signers, s->key), text_time((uint64_t)s->serial).text);
 }
 
-/* Whether a running host waits for a new signature. */
+/* Returns whether a running host waits for a new signature. */
 static bool has_waiting_host(const struct changeset *c)
 {
     for (size_t i = 0; i < c->store->fleet.n; i++) {

@@ -56,7 +56,8 @@ static bool is_overwritten(const struct changeset *c, struct states s)
     if (!c->options->overwrites) {
         return false;
     }
-    /* When signing begins for a key, the hosts would ignore its renewal. */
+    /* --overwrite also replaces a renewed secret if the key becomes signed, since the hosts
+     * would ignore the renewal. */
     if (c->policy.reads_directory && c->signing.is_on && site_signs_key(&c->site, s.k.key)) {
         return true;
     }
@@ -216,7 +217,8 @@ static int check_size(struct changeset *c)
 {
     const size_t bytes = values_count_bytes(c);
 
-    if (bytes <= VALUES_TXN_BYTES_MAX || c->store->is_on_etcd) { /* see etcd_limits.c */
+    /* Etcd_limits.c checks the lower limits of etcd. */
+    if (bytes <= VALUES_TXN_BYTES_MAX || c->store->is_on_etcd) {
         return 0;
     }
     return err_set(&c->refusal, -EINVAL,

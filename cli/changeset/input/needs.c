@@ -1,4 +1,5 @@
-/* Each need has a question in snapshot.h, which asserts that its answer was fetched. */
+/* Collects needs. Each kind of need has a function in snapshot.h that returns the answer once it
+ * is fetched. */
 #include "needs.h"
 
 void needs_deinit(struct needs *n)

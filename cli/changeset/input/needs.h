@@ -26,6 +26,7 @@ struct needs {
 };
 
 void needs_deinit(struct needs *n);
+/* Returns whether no read is missing. */
 bool needs_are_met(const struct needs *n);
 
 /* Each function adds a need, unless the snapshot has the answer. */

@@ -67,7 +67,7 @@ struct snapshot_keys {
     struct tree permissions;  /* is_skipped: the user may not read the key */
 };
 
-/* Where hosts and groups differ from the store. */
+/* The facts about hosts that are behind the store, or ahead of it. */
 struct snapshot_reach {
     struct texts failed;       /* these hosts still have the files of an earlier version */
     struct texts unpinned;     /* these hosts have new groups that wait for `decree pin` */
@@ -126,9 +126,9 @@ const struct group_state *snapshot_group(const struct snapshot *s, const char *n
 const struct membership *snapshot_host(const struct snapshot *s, struct bytes name);
 /* Returns the names of the host's groups; the list is empty for an unknown host. */
 struct texts snapshot_groups_of(const struct snapshot *s, const char *host);
-/* The revision of the last version for any of these groups; 0: none. */
+/* Returns the revision of the last version for any of these groups, or 0. */
 int64_t snapshot_changed_at(const struct snapshot *s, struct texts groups);
-/* Whether a failed host of an earlier version still waits for another try. */
+/* Returns whether a failed host of an earlier version still waits for another try. */
 bool snapshot_has_failed_hosts(const struct snapshot *s);
 
 /* ---- the answers to needs ---- */
@@ -141,8 +141,11 @@ struct past_value {
     struct bytes value;
 };
 
+/* Returns the value of the key at this revision. Its state is PAST_UNREAD if it was not fetched. */
 struct past_value snapshot_past_value(const struct snapshot *s, struct bytes key, int64_t revision);
+/* Returns whether the user may read the key. need_permission must have asked for it. */
 bool snapshot_may_read(const struct snapshot *s, const char *key);
+/* Returns what has been fetched about a version. `record` must be one of s->versions. */
 const struct kept_version *snapshot_version(
     const struct snapshot *s, const struct version_record *record);
 /* Parses the files of a version into *ret. Returns 0, or an error that names the version. */

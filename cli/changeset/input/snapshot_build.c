@@ -242,7 +242,7 @@ static void take_host(struct snapshot *s, const struct host_head *host)
 
 static bool is_listed(const struct group_state *g, const struct texts *roles)
 {
-    /* The name comes from the store, and becomes a path in a site. */
+    /* The name comes from the store, and becomes a path in a site, so it must be checked. */
     if (!site_is_group_name(g->name)) {
         return false;
     }

@@ -72,7 +72,8 @@ static bool is_undone(struct three_trees t, struct bytes key)
     const struct tree_entry *wanted = tree_find(t.wanted, key);
     const char *path = (const char *)key.data;
 
-    /* The values of a file are compared by their keys. */
+    /* Skip the lists that the command adds, and the files of values, whose keys are compared one
+     * by one. */
     if (path[0] != '/' && (site_is_own_file(path) || site_is_values_file(path))) {
         return false;
     }
