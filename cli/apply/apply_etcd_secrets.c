@@ -3,8 +3,8 @@
  * reads them, or for the single host that they belong to. Each such role has one permission, for
  * its own copies.
  *
- * An agent of 0.8.0 does not know this place. While such an agent runs on a concerned host, the
- * secrets stay among the other proposed values. */
+ * An agent older than FIRST_RELEASE does not know this place. While such an agent runs on a
+ * concerned host, the secrets stay among the other proposed values. */
 #include "apply_state.h"
 #include "grant.h"
 #include "joining.h"

@@ -12,7 +12,8 @@
 #include "progress.h"
 #include "site_layers.h"
 
-enum { SEARCHES_MAX = 100 /* each goes through all hosts */ };
+/* Only so many values are searched for overrides, since each search visits all hosts. */
+enum { SEARCHES_MAX = 100 };
 
 /* An entry of the site, and the hosts on which it wins. */
 struct override {

@@ -1,5 +1,5 @@
 /* The change set must do no I/O, so that tests can run it on a snapshot alone. The build
- * includes this header before each of its sources, and so makes a call such as printf fail to
+ * includes this header before each of its sources, and so makes a call such as fprintf fail to
  * compile. The directories with rpc.h and with the helpers for output are not on the include
  * path either. */
 #ifndef DECREE_CLI_PURE_H
