@@ -53,7 +53,8 @@ struct host_turn {
  * is GROUP/SERVICE. */
 struct host_drains {
     struct texts services; /* its changed services that take the whole host out */
-    /* The services that drain on any host, and worked on this host when the apply began. */
+    /* The drained services of all hosts, as far as they worked on this host when the apply
+     * began. */
     struct texts working;
     bool was_in_last_batch;
 };
@@ -71,7 +72,7 @@ struct apply_host {
     struct host_drains drains;
     const char *zone;          /* its zone for `spread`, or "" */
     struct host_health health; /* its health when the apply began */
-    struct texts excused; /* the changed services that did not work with the live version either */
+    struct texts excused;      /* the changed services found failing with the live version too */
     /* Failing services that lose their excuse if the host finds them working again. */
     struct texts doubted;
     bool is_down; /* no changed service works here, so the host need not keep to a pace */

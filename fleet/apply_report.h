@@ -1,8 +1,8 @@
-/* Records what has become of each host in an apply, so that other people can follow it. For
- * example, one row says that web2 and web3 have passed in wave 1, and another that nginx has
- * failed on web4. The command rewrites the report while the apply runs, and it stays as long as
- * the record of the apply. Nothing decides by it. It has no output of a command unless the
- * service sets report_output.
+/* Records the result of each host in an apply, so that other people can follow it. For example,
+ * a row has web2 and web3 as passed in wave 1, and another has the failure of nginx on web4. The
+ * command rewrites the report while the apply runs, and it stays as long as the record of the
+ * apply. Nothing decides by it. It has no output of a command unless the service sets
+ * report_output.
  *
  * The texts of a reader lie in its arena, and an absent text is "". A writer may also give NULL. */
 #ifndef DECREE_FLEET_APPLY_REPORT_H
@@ -55,8 +55,8 @@ struct apply_report apply_report_parse(struct arena *a, struct bytes text);
 /* Returns the text to store, which the caller frees. `r` has a row for each host; hosts with the
  * same result are merged into one row. */
 char *apply_report_format(const struct apply_report *r);
-/* Returns a copy of the stored text for readers who may not see the site. An error that may
- * quote a file is replaced by a fixed sentence. The caller frees the result. */
+/* Returns a copy of the stored text for readers without access to the site. An error may quote a
+ * file, and is then replaced by a fixed sentence. The caller frees the result. */
 char *apply_report_make_public(struct bytes text);
 /* Returns the report as `decree site log` prints it in JSON. The caller owns the result. */
 json_t *apply_report_json(const struct apply_report *r);

@@ -4,7 +4,7 @@
 
 enum {
     /* Records come in any order, so a host may still say "held" after the cause has ended.
-     * OUTCOME_HELD therefore needs verdicts that have not changed for this time. */
+     * OUTCOME_HELD therefore needs stable verdicts for this time. */
     HOLD_CONFIRM_MS = 500,
     /* The wait is longer if some hosts have the change. It must exceed the interval at which an
      * agent writes its record. */
@@ -281,7 +281,7 @@ static const struct service_line *find_lost(
     return NULL;
 }
 
-/* A change fails if a service then works nowhere, so the hosts of that service count as
+/* A change fails if a service then works nowhere, so the hosts of this service count as
  * refusing. A host with a defect such as a full disk stays broken, since a rollback would not
  * help it. */
 static void refuse_lost_services(struct arrivals *a)

@@ -46,8 +46,8 @@ struct arrivals {
     /* The caller fills these members. */
     struct written_change *change; /* borrowed */
     bool is_strict;                /* silent, paused and broken hosts are waited for */
-    /* Appends the text that the host's record had at the write, if there was any. Returns false
-     * if that text is unknown. */
+    /* Appends the text of the host's record at the write, if there was any. Returns false if the
+     * text is unknown. */
     bool (*read_before)(void *data, const char *name, struct strbuf *ret);
     /* Is called when a host has got the change. It may be NULL. */
     void (*on_arrived)(void *data, const struct arrival_host *host);
@@ -75,8 +75,8 @@ void arrivals_deinit(struct arrivals *a);
 
 void arrivals_expect(struct arrivals *a, const struct site_host *host);
 /* Call these before and after a read of all records and signs of life. Whatever the read does
- * not bring counts as gone. The verdicts stay as they are until the read ends; a read that
- * breaks off must begin again. */
+ * not bring counts as gone. The verdicts stay as they are until the read ends; an interrupted
+ * read must begin again. */
 void arrivals_begin_read(struct arrivals *a);
 void arrivals_end_read(struct arrivals *a);
 /* Replaces the record of a host. An empty text means that the record was deleted. */
@@ -85,8 +85,8 @@ void arrivals_set_record(struct arrivals *a, const char *name, struct bytes text
 void arrivals_take_host(struct arrivals *a, struct host_record *record_consume);
 void arrivals_set_alive(struct arrivals *a, const char *name, bool is_alive);
 
-/* Judges each host whose record has changed, and returns the outcome. OUTCOME_OPEN means that
- * the caller must go on waiting. is_over says that the timeout has passed. */
+/* Judges each host with a changed record, and returns the outcome. OUTCOME_OPEN means that the
+ * caller must go on waiting. is_over says that the timeout has passed. */
 enum outcome arrivals_judge(struct arrivals *a, uint64_t now_ms, bool is_over);
 /* Sorts `hosts` by name. */
 void arrivals_sort(struct arrivals *a);

@@ -1,4 +1,4 @@
-/* A host may leave only if another host is known to serve the requests. That other host must
+/* A host may leave only if another host is known to serve the requests. This other host must
  * have worked when the apply began, or have passed since. It must also not be changing its files
  * now, and must work again if it has rolled back. */
 #include "batch_drains.h"

@@ -31,7 +31,7 @@ enum candidate_state {
 /* A changed host, which could become a canary. All members are borrowed. */
 struct candidate {
     const char *host;
-    bool is_first;      /* the host is in the group that `first` names in site.conf */
+    bool is_first;      /* the host is in the group named by `first` in site.conf */
     const char *order;  /* the label `order` of its changed services, or "" */
     const char *groups; /* its groups as one text; with is_first and `order`, they make its stage */
     uint64_t kind;      /* hosts of a stage with the same number get the same change */
@@ -58,7 +58,7 @@ struct canary_choice {
     /* In a rollback, a failing host becomes a canary only if it still serves a URL. */
     bool spares_failing;
 
-    struct host_kind *kinds; /* owned; one more, empty kind follows for hosts that join later */
+    struct host_kind *kinds; /* owned; a further, empty kind follows for newcomers */
     size_t n_kinds;
     json_t *passed; /* owned; each service with a passed canary */
 };

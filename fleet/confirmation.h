@@ -26,7 +26,7 @@ enum confirmation {
 /* Returns how the host stands to the version. Only CONFIRMATION_MISSING counts as a failure.
  * last_round is the number of the newest round in which all hosts were asked to verify again. */
 enum confirmation confirmation_of(const struct apply_host *h, int64_t last_round);
-/* Returns whether a failure of this service in the host's current call is excused. That needs a
+/* Returns whether a failure of this service in the host's current call is excused. This needs a
  * host of a wave on which the service did not work with the live version. A canary has no
  * excuse. */
 bool confirmation_excuses_service(const struct apply_host *h, const char *service);

@@ -240,8 +240,7 @@ static void end_watch(struct coordinator *c, uint64_t now_ms)
     c->watch = (struct wave_watch){0};
 }
 
-/* Takes the next step of the gate and the bake. The result has the same meaning as that of
- * go_on. */
+/* Takes the next step of the gate and the bake. The result means the same as in go_on. */
 static enum coordinator_work watch(struct coordinator *c, uint64_t now_ms)
 {
     struct wave_watch *w = &c->watch;
@@ -309,8 +308,7 @@ static enum coordinator_work go_on(struct coordinator *c, uint64_t now_ms)
     return COORDINATOR_WRITE;
 }
 
-/* Takes the next step of rolling the hosts back. The result has the same meaning as that of
- * go_on. */
+/* Takes the next step of rolling the hosts back. The result means the same as in go_on. */
 static enum coordinator_work go_back(struct coordinator *c, uint64_t now_ms)
 {
     if (c->phase != PHASE_ROLLING_BACK) {
@@ -406,8 +404,8 @@ void coordinator_gate_ended(struct coordinator *c, bool ok)
     }
 }
 
-/* A service that was failing before is usually excused. But a program that a failed apply has
- * left down gets no excuse. Otherwise a second run of that apply would store its bad version. */
+/* An earlier failure of a service is usually excused. But a program that a failed apply has left
+ * down gets no excuse. Otherwise a second run of the apply would store its bad version. */
 static void heed_left_down(struct coordinator *c, struct apply_host *h)
 {
     if (!turn_needs_confirmations(c)) {
@@ -528,7 +526,7 @@ static unsigned drawback_of(const struct apply_host *h)
     const unsigned n_failing_pages =
         is_dead ? UINT16_MAX : (unsigned)MIN(h->health.n_failing_pages, (int64_t)UINT16_MAX - 1);
     /* Among hosts with a setup from a failed apply, the rule is reversed. All of them may be
-     * prepared, but the host that has failed has run the newest setup, so it is preferred. */
+     * prepared, but the failed host has run the newest setup, so it is preferred. */
     const bool is_avoided = h->has_failed_before != h->candidate.is_prepared;
 
     return 4U * n_failing_pages + 2U * is_avoided + h->is_beside_member;

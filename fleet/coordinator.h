@@ -119,7 +119,7 @@ struct coordinator {
     size_t counts[TURN_STATES];
     size_t n_confirming;
     unsigned wave; /* the number of the present wave; 0: the canaries */
-    /* When the waves began, shifted so that gates and bakes do not count; 0 before that. */
+    /* When the waves began, shifted to leave gates and bakes out; 0 during the canaries. */
     uint64_t waves_began_ms;
     struct wave_watch watch;
     bool lacks_first;    /* no host of the group `first` has been a canary */
@@ -173,7 +173,7 @@ void coordinator_deinit(struct coordinator *c);
  * time until the write, in milliseconds. */
 uint64_t coordinator_foresee(struct coordinator *c);
 
-/* Returns what the caller must do next. Call it after each action, answer and timer, until it
+/* Returns the caller's next action. Call it after each action, answer and timer, until it
  * returns COORDINATOR_END. `phase` and `stop` then say how the apply has ended. */
 struct coordinator_action coordinator_next(struct coordinator *c, uint64_t now_ms);
 void coordinator_called(struct coordinator *c, uint64_t now_ms);
@@ -205,8 +205,7 @@ void coordinator_take_answer(
 /* Returns whether the command must look if this silent host still runs, and whether it is
  * paused. */
 bool coordinator_misses(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms);
-/* Hands in what the command has found out about a silent host. DEPARTURE_NONE means that it
- * runs. */
+/* Hands in the command's findings about a silent host. DEPARTURE_NONE means that it runs. */
 void coordinator_take_presence(struct apply_host *h, enum departure departure);
 /* Reports that a host runs again after it has left. It gets a call in a further wave. */
 void coordinator_take_return(struct coordinator *c, struct apply_host *h);

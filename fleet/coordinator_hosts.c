@@ -19,8 +19,8 @@ enum {
     LATE_CLAIM_MS = 500,       /* a claim may be on its way while the host is called off */
     BROKEN_MS = 30 * 1000,     /* the wait for a broken host, whose result decides nothing */
     BACK_MS = 30 * 1000,
-    /* The wait for a host whose answer has expired. By then its sign of life has ended too, or
-     * the host is back and has given the version up. */
+    /* The wait for a host with an expired answer. By then its sign of life has ended too, or the
+     * host is back and has given the version up. */
     VANISHED_MS = 70 * 1000,
     RESTART_MARGIN_MS = 1000,
     /* This percentage of the passed hosts, but at least one host, may vanish. */
@@ -699,8 +699,8 @@ static bool may_vanish(const struct coordinator *c, const struct apply_host *h)
     return c->n_vanished < MAX(n_passed * VANISHED_PERCENT / 100, (size_t)1);
 }
 
-/* Waits for a host whose answer has expired. That lease ends sooner than the host's sign of
- * life, so it is not known yet whether the host has left. */
+/* Waits for a host with an expired answer. The answer's lease ends sooner than the host's sign
+ * of life, so it is not known yet whether the host has left. */
 static void await_vanished_host(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
 {
     move(c, h, TURN_CALLED);

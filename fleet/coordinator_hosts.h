@@ -1,7 +1,7 @@
 /* coordinator.c chooses which hosts go next. These functions follow each single host through its
- * turn, and decide what its silence or failure means. For example, turn_call calls web1. If web1
- * never claims the call, turn_must_withdraw becomes true, and turn_end_unclaimed fails or skips
- * the host. */
+ * turn, and judge its silence or failure. For example, turn_call calls web1. If web1 never
+ * claims the call, turn_must_withdraw becomes true, and turn_end_unclaimed fails or skips the
+ * host. */
 #ifndef DECREE_FLEET_COORDINATOR_HOSTS_H
 #define DECREE_FLEET_COORDINATOR_HOSTS_H
 

@@ -12,8 +12,8 @@ enum drain_order { DRAIN_LEAVES, DRAIN_LEAVES_LATER, DRAIN_STAYS, DRAIN_ORDERS }
 
 #define DRAIN_LAST_HOST_TEXT "no other host with this service is well"
 
-/* Returns whether a host may leave. n_staying counts the other hosts that are well and stay in,
- * and n_returned counts how many of these have only just returned. */
+/* Returns whether a host may leave. n_staying counts the other healthy hosts staying in, and
+ * n_returned counts how many of these have only just returned. */
 static inline enum drain_order drain_order_of(size_t n_staying, size_t n_returned)
 {
     if (n_staying == 0) {

@@ -37,7 +37,7 @@ void hazards_write(struct hazards list, json_t *object);
 
 /* Names the file and the harm. The caller frees the text. */
 char *hazard_describe(const struct hazard *h);
-/* Returns a static sentence that tells the operator how to go on, without its full stop. */
+/* Returns a static sentence with advice for the operator, without its full stop. */
 const char *hazard_remedy(enum hazard_kind kind);
 
 #endif

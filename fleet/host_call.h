@@ -32,7 +32,7 @@ struct host_call {
     bool is_forced;        /* as in struct version_proof; only a late host has such a call */
     int64_t reverts_to;    /* as in struct version_place */
     int64_t reverts_until; /* as in struct version_place */
-    /* The site is unchanged, and the host runs the setups that were left for later. */
+    /* The site is unchanged, and the host runs the postponed setups. */
     bool runs_left_setups;
     bool repairs;    /* edited files are written again */
     bool is_restart; /* the host restarts `services`, and changes no file */

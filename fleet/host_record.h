@@ -1,8 +1,8 @@
 /* Commands cannot look into a host, so each agent reports its state in a record below
  * FLEET_HOSTS. The record consists of lines of JSON: the head, then a line for each service. For
  * example, the head of web1 counts one service as ok and one as check-failed, and the next line
- * has the reason. Services that are not ok come first, so a reader in a hurry can skip the rest.
- * A record has no value of any key.
+ * has the reason. Troubled services come first, so a reader in a hurry can skip the rest. A
+ * record has no value of any key.
  *
  * A reader gets "" for an absent text. A writer may also give NULL. */
 #ifndef DECREE_FLEET_HOST_RECORD_H
@@ -35,10 +35,10 @@ struct service_line {
     const char *name;
     const char *dest; /* the path of its first file; "" if it was never configured correctly */
     struct texts more_dests;  /* the paths of its next files */
-    int64_t n_unlisted_dests; /* the number of files that more_dests has no room for */
+    int64_t n_unlisted_dests; /* the number of files beyond the room in more_dests */
     const char *from;         /* the group of a service from the store */
     const char *overrides;    /* services from the store that lose against this local service */
-    /* All scopes that it follows, and the live and the host's own scopes among them. */
+    /* All its scopes, and the live and the host's own scopes among them. */
     struct texts keys, live, own;
     struct texts ignored; /* keys that differ from the signed site */
 
@@ -51,7 +51,7 @@ struct service_line {
 
     int64_t revision;          /* the agent knows the values up to this revision */
     int64_t rendered_revision; /* the revision of the values in the files; 0 if it is unknown */
-    /* If the service is not ok, the revision of the values that it last tried. */
+    /* If the service is not ok, the revision of its last tried values. */
     int64_t tried_revision;
     bool is_settled;    /* the state is the outcome of `revision`, not a step on the way */
     bool is_redefined;  /* the files are not yet those of the newest definition */
@@ -90,7 +90,7 @@ struct host_setup {
 struct host_head {
     const char *name, *version;
     const char *address, *labels; /* as its templates see them; may be empty */
-    const char *user; /* the user of a host without a token, while that user lacks a permission */
+    const char *user; /* the user of a host without a token, while this user lacks a permission */
     struct tallies states; /* the services by the names of their states; a writer ignores it */
     struct update_counts updates; /* the sums over all services; a writer ignores this member */
     bool takes_site;
@@ -156,8 +156,8 @@ struct service_lines host_record_lines(const struct host_record *r);
 /* Frees the parsed lines, with the marks of commands in them. They take more room than their text.
  * NULL is accepted. */
 void host_record_drop_lines(struct host_record *r);
-/* These parse a single line, for a reader that limits its work. They return false unless the
- * line is a JSON object. */
+/* These parse a single line, for a reader with limited time. They return false unless the line
+ * is a JSON object. */
 bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret);
 bool service_line_parse(struct arena *a, struct bytes line, struct service_line *ret);
 
@@ -173,7 +173,7 @@ const struct tally *tallies_find(struct tallies all, const char *name);
 uint64_t host_count_services(const struct host_head *head);
 uint64_t host_count_in(const struct host_head *head, enum service_state state);
 enum host_state service_line_coarse(const struct service_line *s);
-/* Returns whether the service has installed its newest files. That is also true if it is down or
+/* Returns whether the service has installed its newest files. This is also true if it is down or
  * edited. */
 bool service_line_has_newest_files(const struct service_line *s);
 /* The first service with the worst coarse state, which is the state of a living host. NULL if all

@@ -37,7 +37,7 @@ bool host_name_begins(struct bytes text, struct bytes host)
     return text.len == 0 || text.data[0] == '/' || text.data[0] == '"';
 }
 
-/* Returns the kind of the field whose name and colon end the text. */
+/* Returns the kind of the field with its name and colon at the end of the text. */
 static enum field_kind kind_of(struct bytes text)
 {
 #define FIELD(name, kind)                                                                          \

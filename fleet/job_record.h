@@ -62,7 +62,7 @@ struct job_status {
 
 /* Returns the state of a single run. `holder` is the lowest create revision in the job's queue,
  * or 0; a run without an exit code is lost unless this is its token. now_ms counts from 1970;
- * pass 0 for a run that is not the newest. */
+ * pass 0 for any earlier run. */
 struct job_status job_status_of(const json_t *run, int64_t holder, int64_t now_ms);
 /* Returns the status of a whole job, from its schedule and its newest run. Either may be absent. */
 struct job_status job_status_now(

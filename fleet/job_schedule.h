@@ -38,7 +38,7 @@ struct job_schedule job_schedule_begin(const char *on, int64_t now_ms, int64_t n
 /* ---- for `decree once` ---- */
 
 /* Returns whether the holder of the job's lock must run the command: the due time has come, or
- * the newest run was cut short. `run` is that run, or NULL. */
+ * the newest run was cut short. `run` is the newest run, or NULL. */
 bool job_schedule_is_due(const struct job_schedule *s, const json_t *run, int64_t now_ms);
 /* Moves the due time on when a run starts. next_ms is the first due time after now_ms. */
 void job_schedule_advance(struct job_schedule *s, int64_t now_ms, int64_t next_ms);
@@ -50,7 +50,7 @@ struct job_timer {
     enum job_mode mode;
     char on[JOB_CALENDAR_SIZE]; /* empty unless it is active */
     bool was_active; /* the timer was active at some time since the last settled review */
-    bool is_changed; /* its mode or its calendar has changed since that review */
+    bool is_changed; /* its mode or its calendar has changed since this review */
     bool is_settled; /* the host knows the live version, and is not testing a change */
 };
 

@@ -16,8 +16,7 @@ struct operator_hold {
     const char *by, *reason;
 };
 
-/* These return the order, with its texts in the arena. Invalid input gives an order that is not
- * set. */
+/* These return the order, with its texts in the arena. Invalid input gives an unset order. */
 struct operator_hold operator_hold_read(struct arena *a, const json_t *json);
 struct operator_hold operator_hold_parse(struct arena *a, struct bytes text);
 /* These return the order as JSON and as text. The caller frees the results. */

@@ -1,5 +1,5 @@
-/* Whoever controls the store could give the hosts any site. A pin is a host's own list of the
- * signers whom it trusts, and these rules decide whether the host takes the bundles on offer
+/* Whoever controls the store could give the hosts any site. A pin is a host's own list of its
+ * trusted signers, and these rules decide whether the host takes the bundles on offer
  * (docs/guides/signing.md). For example, a host pinned to Ann's key refuses a site from Bob with
  * PIN_OTHER_SIGNER, until a statement from Ann adds Bob. It refuses an earlier site from Ann
  * with PIN_OLDER. A host without a pin takes any site, and pins itself at the first signed
@@ -9,8 +9,7 @@
 
 #include "statement.h"
 
-/* The signers that a host trusts, and the last statement that it has taken. {0} is a host
- * without a pin. */
+/* A host's trusted signers, and its last accepted statement. {0} is a host without a pin. */
 struct pin {
     enum { PIN_NONE, PIN_SET, PIN_CORRUPT } state;
     const char *cluster;
@@ -18,8 +17,8 @@ struct pin {
     struct texts groups;
     struct pairs signers;
     int64_t token_serial;  /* the time of its token, or 0; earlier statements change no signer */
-    int64_t serial;        /* the serial of the newest statement that the host has taken */
-    const char *statement; /* the digest of that statement; may be "" */
+    int64_t serial;        /* the serial of the host's newest accepted statement */
+    const char *statement; /* the digest of this statement; may be "" */
 };
 
 /* Appends the text of the pin, or nothing unless its state is PIN_SET. */

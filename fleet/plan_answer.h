@@ -144,7 +144,7 @@ struct plan_answer {
 struct plan_answer plan_answer_parse(struct bytes text);
 void plan_answer_deinit(struct plan_answer *a);
 
-/* Returns a line that concerns the whole host, and borrows `cause`. */
+/* Returns a line about the whole host, and borrows `cause`. */
 struct plan_line plan_line_of_host(enum plan_result result, const char *cause);
 /* Returns whether the host would write a file or run a reload for this service. */
 bool plan_line_changes(const struct plan_line *line);
@@ -164,7 +164,7 @@ struct plan_answer_writer {
 /* Adds a line. If the answer becomes too large, it ends with a line PLAN_NOT_CHECKED, so that it
  * cannot pass for complete. */
 void plan_answer_add(struct plan_answer_writer *w, const struct plan_line *line, const char *host);
-/* These return the text to store: for checks that still run, for a plan, and for `decree why`. */
+/* These return the text to store: for running checks, for a plan, and for `decree why`. */
 char *plan_answer_format_working(int64_t number, bool is_returning);
 char *plan_answer_format(const struct plan_answer_writer *w, int64_t number);
 char *plan_answer_format_why(int64_t number, struct bytes output_key, const char *note);

@@ -44,7 +44,7 @@ struct plan_question {
     bool retries;        /* the failed hosts of the current version answer too */
     bool runs_setups;    /* the site is unchanged: services whose setup was left answer too */
 
-    /* These members say what the hosts must do. */
+    /* These members describe the work of the hosts. */
     const char *diff_host; /* this host sends diffs; may be NULL or "" */
     const char *marks;     /* the prefixes of secret keys */
     bool wants_control;    /* in an apply: a failed check runs again with the current files */
@@ -64,8 +64,8 @@ struct plan_question {
     struct why_request why;
 };
 
-/* Returns the question in any text. mod_revision is that of the key, and becomes the number of a
- * plan that names none. */
+/* Returns the question in any text. mod_revision belongs to the key, and becomes the number of a
+ * plan without a number. */
 struct plan_question plan_question_parse(struct arena *a, struct bytes text, int64_t mod_revision);
 /* Returns the text to store, which the caller frees. */
 char *plan_question_format(const struct plan_question *q);

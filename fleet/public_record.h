@@ -18,7 +18,7 @@
 char *public_record_key(struct bytes key);
 bool public_record_has_twin(struct bytes key);
 /* Returns the value for the twin of this key, which the caller frees. Pass the revision of the
- * original only for a twin that is written later than the original, and else 0. */
+ * original only for a twin written later than the original, and else 0. */
 char *public_record_value(struct bytes key, struct bytes value, int64_t revision);
 
 #endif

@@ -24,8 +24,8 @@ struct reason {
 /* Returns the cause with the place of the command's output, which the caller frees. If `host` is
  * NULL, the sentence says "this host". */
 char *reason_sentence(const struct reason *r, const char *host);
-/* Returns the reason with the facts that it finds in a sentence, since a host stores only the
- * sentence of a refusal. The texts lie in the arena. */
+/* Returns the reason with the facts found in a sentence, since a host stores only the sentence
+ * of a refusal. The texts lie in the arena. */
 struct reason reason_of_sentence(struct arena *a, const char *sentence);
 
 /* These read and write a reason in the JSON object `line`. The sentence is in the field `name`,

@@ -76,7 +76,7 @@ enum rollout_cause {
     ROLLOUT_CAUSE_END
 };
 
-/* The last order that an operator has given with `decree rollout`. */
+/* An operator's last order from `decree rollout`. */
 enum rollout_order { ROLLOUT_NO_ORDER, ROLLOUT_RESUMED, ROLLOUT_RETRIED, ROLLOUT_ABORTED };
 
 /* Sums a record up for people. */
@@ -93,7 +93,7 @@ extern const char *const rollout_state_names[ROLLOUT_STATES];
 
 struct rollout_record {
     struct rollout_version last;     /* the newest version that a host has begun with */
-    struct rollout_version accepted; /* the newest version that a canary has proven */
+    struct rollout_version accepted; /* the newest version proven by a canary */
     struct rollout_proofs stamps;    /* the stamps of the canaries of `accepted` */
     struct rollout_proofs keys;      /* the changed keys of all recent canaries */
     struct rollout_version base; /* the version with which the last canary worked before its turn */
@@ -153,8 +153,7 @@ char *rollout_record_format(const struct rollout_record *r, const char *service)
 struct rollout_text rollout_reason_make(enum service_state state, const char *sentence);
 enum service_state rollout_reason_split(const char *reason, const char **ret_sentence);
 
-/* Returns the bytes as a text that is cut to fit, with "?" for each byte that is not printable
- * ASCII. */
+/* Returns the bytes as a text, cut to fit, with "?" for each byte outside printable ASCII. */
 struct rollout_text rollout_text_of(struct bytes b);
 bool rollout_version_same(struct rollout_version a, struct rollout_version b);
 bool rollout_version_is_older(struct rollout_version a, struct rollout_version b);

@@ -1,7 +1,7 @@
-/* The agent, the commands and the status page must agree on what each state of a service means,
- * so a single table defines them. For example, a service in "check-failed" has its previous
- * files, and makes its host count as "refused". The build copies the table into the page, so
- * each row must stay on a single line. */
+/* The agent, the commands and the status page must agree on the meaning of each state of a
+ * service, so a single table defines them. For example, a service in "check-failed" has its
+ * previous files, and makes its host count as "refused". The build copies the table into the
+ * page, so each row must stay on a single line. */
 #ifndef DECREE_FLEET_SERVICE_STATE_H
 #define DECREE_FLEET_SERVICE_STATE_H
 

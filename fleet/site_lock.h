@@ -37,7 +37,7 @@ enum lock_step {
     LOCK_GIVE_UP,
 };
 
-/* Returns the next step. Without a rival, that is LOCK_TAKE. A rollback takes a ticket, ends a
+/* Returns the next step. Without a rival, it is LOCK_TAKE. A rollback takes a ticket, ends a
  * running apply, and breaks the lock if it is still held after 3 s. */
 enum lock_step site_lock_next(const struct lock_facts *f);
 

@@ -20,7 +20,7 @@ json_t *site_serial_json(struct site_serial serial);
  * are, since an operator may move a host between them. */
 bool site_serial_is_older(struct site_serial stored, struct site_serial own);
 /* Returns the serial of the next version: the time, or more if the store or a host has a higher
- * serial. held_number is the highest serial that a host has reported. */
+ * serial. held_number is the highest serial reported by a host. */
 struct site_serial site_serial_next(struct site_serial stored, int64_t held_number, int64_t now_ms);
 
 #endif

@@ -9,7 +9,7 @@ void site_timeline_add_record(struct site_timeline *t, struct timeline_key k)
         .report = apply_report_parse(&t->memory, BYTES_LITERAL("")),
         .revision = k.create_revision};
 
-    /* A public record that was written later names the revision of its original. */
+    /* A public record written later names the revision of its original. */
     if (e.record.revision != 0) {
         e.revision = e.record.revision;
     } else {

@@ -50,7 +50,7 @@ int64_t site_entry_number(const struct site_entry *e);
 /* Returns the outcome in a word for people, which may also be "live" or "rolled back". The entry
  * must belong to t. */
 const char *site_entry_fate(const struct site_timeline *t, const struct site_entry *e);
-/* Returns whether to show this failed apply without a number, because a version has taken that
+/* Returns whether to show this failed apply without a number, because a version has taken the
  * number since. */
 bool site_entry_hides_number(const struct site_timeline *t, const struct site_entry *e);
 

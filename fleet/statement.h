@@ -32,7 +32,7 @@ struct statement {
     const char *site;     /* the digest of all its files; "" for STATEMENT_FOR_OFF */
     struct pairs bundles; /* the digest of each group's bundle */
     struct pairs signers; /* the name of each signer by its fingerprint; empty in a rollback */
-    /* In a rollback, the keys that have signed the versions from which it is made. */
+    /* In a rollback, the signing keys of the versions from which it is made. */
     struct texts from;
 
     /* statement_read fills these members. */

@@ -10,9 +10,9 @@
 
 struct group_turnout {
     char *name;
-    /* The hosts that the plan has asked, and how many of them have not answered. */
+    /* The hosts asked in the plan, and how many of them have not answered. */
     size_t n_asked, n_mute;
-    /* The hosts that the version changes, and how many of them have dropped out. */
+    /* The changed hosts, and how many of them have dropped out. */
     size_t n_changed, n_dropped;
 };
 

@@ -11,7 +11,7 @@ struct json_t;
 /* Each outcome but UPDATE_DONE is a reason for a reload in place of an update. */
 enum update_outcome {
     UPDATE_DONE,
-    UPDATE_NOT_LIVE, /* the change is a version, a key that is not live, or a rollback */
+    UPDATE_NOT_LIVE, /* the change is a version, a key outside `live`, or a rollback */
     UPDATE_UNSURE,   /* the program may lack its previous files */
     UPDATE_DIFFERENCE,
     UPDATE_SETTING,

@@ -1,6 +1,6 @@
 /* All changed values of a version are written in a single txn (cli/common/values_txn.h), so they
- * must fit into one request. These limits let a command reject a version that is too large
- * before any host tests it. */
+ * must fit into one request. These limits let a command reject an oversized version before any
+ * host tests it. */
 #ifndef DECREE_FLEET_VALUES_SIZE_H
 #define DECREE_FLEET_VALUES_SIZE_H
 
@@ -12,7 +12,7 @@ enum {
     VALUES_TXN_USUAL_BYTES_MAX = 1280 * 1024, /* a request has 1.5 MiB, also on etcd */
     /* etcd counts no fields. Its limit of 128 operations leaves about 19,000 to nested txns. */
     VALUES_TXN_ETCD_MAX = 10000,
-    /* The bytes that each value needs beside its key and its contents. */
+    /* The bytes of each value beside its key and its contents. */
     VALUES_TXN_FRAME_BYTES = 48,
     /* An entry of the log has 10 MiB, and the version's other writes need room too. */
     VALUES_TXN_BYTES_MAX = 9728 * 1024,

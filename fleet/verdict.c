@@ -183,8 +183,9 @@ bool verdict_concerns_service(struct written_change *c, const struct service_lin
     return goal_of_keys(c, line).kinds != 0;
 }
 
-/* Returns the revision that the service must reach. A version puts a notice into each group that
- * it touches, and all services of the site follow that key, so they must reach this version too. */
+/* Returns the service's goal: the revision it must reach. A version puts a notice into each
+ * touched group, and all services of the site follow the notice, so they must reach this version
+ * too. */
 static struct goal goal_of(
     struct written_change *c, const struct verdict_host *host, const struct service_line *s)
 {
@@ -303,7 +304,7 @@ static bool has_begun_with_change(
     return s->state == SERVICE_WRITE_FAILED || has_new_own_value(c, host, s);
 }
 
-/* Returns what the failure of a service means for the change, once the service knows the goal.
+/* Returns the meaning of a service's failure for the change, once the service knows the goal.
  * has_tried says that it has tried the values of the goal. */
 static enum arrival_state blame(const struct written_change *c, const struct verdict_host *host,
     const struct service_line *s, bool has_tried)

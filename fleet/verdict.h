@@ -83,8 +83,7 @@ struct verdict {
 /* Returns how the change concerns this service, and whether it has arrived there. */
 struct service_verdict verdict_on_service(
     struct written_change *c, const struct verdict_host *host, const struct service_line *line);
-/* Returns the verdict on the host, with the service that decides it. Free it with
- * verdict_deinit. */
+/* Returns the verdict on the host, with the deciding service. Free it with verdict_deinit. */
 struct verdict verdict_on_host(struct written_change *c, const struct verdict_host *host);
 /* Returns whether the service follows a key of the change. */
 bool verdict_concerns_service(struct written_change *c, const struct service_line *line);

@@ -26,7 +26,7 @@ static bool is_refusing(const struct service_line *s, int64_t changed_at)
     if (state != HOST_REFUSED && state != HOST_HELD) {
         return false;
     }
-    /* A host with a defect, or one that never had files, is broken. That says nothing about the
+    /* A host with a defect, or without any files so far, is broken. This says nothing about the
      * version. */
     if (s->reason.is_host_defect || s->rendered_revision == 0) {
         return false;
@@ -74,7 +74,7 @@ enum version_outcome outcome_settle(
         return noted;
     }
     /* The version's own change has arrived. But if hosts still refuse and the version before was
-     * refused, this version still contains that fault. */
+     * refused, this version still contains the fault. */
     if (noted == VERSION_ARRIVED) {
         return is_refusal(outcomes[1]) && t->n_refusing > 0 ? VERSION_REFUSED : noted;
     }

@@ -2,7 +2,7 @@
  * end before the hosts do. So the next apply settles the outcome from the records of the hosts.
  *
  * For example, the command is killed after it has written version 5. If a host still refuses
- * that version, the next apply records it as refused, and a rollback without a number skips it. */
+ * version 5, the next apply records it as refused, and a rollback without a number skips it. */
 #ifndef DECREE_FLEET_VERSION_OUTCOME_H
 #define DECREE_FLEET_VERSION_OUTCOME_H
 
@@ -28,7 +28,7 @@ enum version_outcome version_outcome_find(const char *name);
 /* Returns whether a rollback without a number may choose a version with this outcome. */
 bool version_outcome_has_worked(enum version_outcome outcome);
 
-/* Counts what the hosts report about the current version. Set `revision`, and leave the rest 0. */
+/* Counts the reports of the hosts on the current version. Set `revision`, and leave the rest 0. */
 struct outcome_tally {
     int64_t revision; /* the revision at which the version was written */
     size_t n_concerned, n_refusing;
@@ -40,7 +40,7 @@ struct outcome_tally {
 void outcome_tally_add(
     struct outcome_tally *t, const struct host_record *record, int64_t changed_at);
 /* Returns the final outcome of the version. outcomes[0] is its noted outcome, and outcomes[1]
- * that of the version before it. */
+ * the outcome of the version before it. */
 enum version_outcome outcome_settle(
     const struct outcome_tally *t, const enum version_outcome outcomes[2]);
 

@@ -21,7 +21,7 @@ struct version_proof {
     struct texts except;   /* on these hosts, `services` does not count as tested */
     /* The hosts of `except` that have answered the plan; they may not act as late hosts. */
     struct texts unfit;
-    /* The services that the version has not changed, and that work on running hosts. */
+    /* The unchanged services, as far as they work on running hosts. */
     struct texts settled;
     /* The number of hosts in the group, for the pace of late hosts; 0 if unknown. */
     int64_t n_hosts;

@@ -174,8 +174,8 @@ const struct version_record *versions_last_good(const struct versions *v, size_t
     return NULL;
 }
 
-/* Returns whether this version has the same contents as the one before it. It is then a repair,
- * or a second try for the failed hosts. */
+/* Returns whether this version has the same contents as its predecessor. It is then a repair, or
+ * a second try for the failed hosts. */
 static bool repeats_earlier(const struct versions *v, size_t i)
 {
     return i + 1 < v->n && v->all[i].changes.n == 0 &&

@@ -42,13 +42,13 @@ struct version_record {
 
     /* Only a written version has the members from here to undone_alone. */
     int64_t number;
-    /* The revision of the write; only a public record that was made later stores it. */
+    /* The revision of the write; only a public record made later stores it. */
     int64_t revision;
     const char *digest;
-    bool has_pieces;   /* it has large_files */
-    bool has_replaced; /* the version keeps the values that it has replaced, in VERSIONS_REPLACED */
+    bool has_pieces;       /* it has large_files */
+    bool has_replaced;     /* the version keeps its replaced values, in VERSIONS_REPLACED */
     struct texts services; /* the changed services as GROUP/NAME, or "*" */
-    /* Services that stay, and that the directory of an earlier version already lacked. */
+    /* Services kept on the hosts, although an earlier directory already lacked them. */
     struct texts kept_services;
     bool names_services; /* the stored record has the field "services"; the reader fills this */
     struct version_secret *secrets;
@@ -56,10 +56,10 @@ struct version_record {
     struct bytes secret_shapes; /* packed (shape.h); empty if the secrets are only texts */
     const char *statement;      /* the statement of a signed site, with its signature */
     const char *signer;         /* the name of the signer, for people; nothing proves it */
-    int64_t left;               /* for a rollback, the version that was live before it; else 0 */
+    int64_t left;               /* for a rollback, the live version before it; else 0 */
     int64_t undone_alone;       /* for `rollback --only`, the undone version; else 0 */
 
-    /* Only an apply that has written nothing has the remaining members. */
+    /* Only an apply without a write has the remaining members. */
     int64_t after;         /* the current version at this time */
     bool is_spent;         /* it is no failed apply, but a rollback or a restart */
     bool is_resolved;      /* the current version has been applied since, with success */
@@ -102,10 +102,10 @@ void versions_deinit(struct versions *v);
 #define _cleanup_versions_ _cleanup_(versions_deinit)
 /* Returns the version with this number, or NULL. */
 const struct version_record *versions_get(const struct versions *v, int64_t number);
-/* Returns the newest version that has worked, from the position `from` on, or NULL. */
+/* Returns the newest working version, from the position `from` on, or NULL. */
 const struct version_record *versions_last_good(const struct versions *v, size_t from);
-/* Returns the target of a rollback without a number: the newest version that has worked before
- * the current one, not counting repetitions of the current contents. Returns NULL if there is
+/* Returns the target of a rollback without a number: the newest working version before the
+ * current version, not counting repetitions of the current contents. Returns NULL if there is
  * none. */
 const struct version_record *versions_revert_target(const struct versions *v);
 

@@ -15,8 +15,8 @@ enum {
     BAKE_MS_MAX = 24 * 3600 * 1000,
 };
 
-/* The sizes of the waves. Each says how many changed hosts of a group have the version after
- * that wave, counting the canaries. */
+/* The sizes of the waves. Each says how many changed hosts of a group have the version after its
+ * wave, counting the canaries. */
 struct wave_sizes {
     struct amount all[WAVE_SIZES_MAX];
     size_t n;

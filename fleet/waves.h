@@ -1,7 +1,7 @@
 /* Even within a wave, not all hosts may restart at once. This module chooses the batches of
  * hosts that are called, or rolled back, together. For example, a wave of five hosts with a pace
- * of 2 goes in batches of 2, 2 and 1. The functions that choose append their hosts to a list,
- * and change nothing else. */
+ * of 2 goes in batches of 2, 2 and 1. The choosing functions append their hosts to a list, and
+ * change nothing else. */
 #ifndef DECREE_FLEET_WAVES_H
 #define DECREE_FLEET_WAVES_H
 

@@ -61,8 +61,8 @@ static void describe(struct apply *a, enum aftermath aftermath, const struct exp
     }
 }
 
-/* Counts the running hosts that had read the live version when the apply began, without those in
- * `doubtful`. */
+/* Counts the running hosts that had read the live version when the apply began, without the
+ * hosts in `doubtful`. */
 static size_t count_on_live_version(const struct apply *a, const json_t *doubtful)
 {
     size_t n = 0;

@@ -1,7 +1,7 @@
 /* The coordinator decides which hosts to call, and these functions write its calls into the
  * store (plan_keys.h). For example, a wave of 50 hosts becomes one txn with 50 keys, which
- * succeeds only while the plan is open. Each function returns what the steps in apply_state.h
- * return, and may be repeated. */
+ * succeeds only while the plan is open. Each function has the results of the steps in
+ * apply_state.h, and may be repeated. */
 #ifndef DECREE_CLI_APPLY_CALLS_H
 #define DECREE_CLI_APPLY_CALLS_H
 
@@ -19,11 +19,11 @@ struct apply_calls {
 int apply_calls_begin(struct apply_calls *c);
 /* Writes the calls of these hosts. Fails if the plan has ended. */
 int apply_calls_write(struct apply_calls *c, struct host_list hosts);
-/* Like apply_calls_write, for calls that bring files. It also fails after a freeze or a put, as
+/* Like apply_calls_write, for calls with new files. It also fails after a freeze or a put, as
  * apply_check_incident does. */
 int apply_calls_write_unless_incident(struct apply_calls *c, struct host_list hosts);
 /* Deletes the calls of these hosts. Sets *ret_is_done to false if one of them has answered since
- * plan.seen; the caller must then read that answer. */
+ * plan.seen; the caller must then read this answer. */
 int apply_calls_withdraw(struct apply_calls *c, struct host_list hosts, bool *ret_is_done);
 
 #endif

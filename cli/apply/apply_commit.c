@@ -148,8 +148,8 @@ static bool must_seal(const struct apply *a)
     return a->change.replaced.n > 0 && !a->commit.has_sealed;
 }
 
-/* Adds the values that this version replaces, and deletes those of all versions that are no
- * longer kept. It deletes a whole range, since older commands leave such keys behind. */
+/* Adds the values replaced by this version, and deletes the replaced values of all dropped
+ * versions. It deletes a whole range, since older commands leave such keys behind. */
 static void add_replaced(const struct apply *a, struct tree *puts, json_t *operations)
 {
     _cleanup_free_ char *own = version_key(VERSIONS_REPLACED, apply_number(a));
@@ -193,8 +193,8 @@ static void set_written(struct apply *a, int64_t revision)
     a->result.revision = revision;
 }
 
-/* If the reply to this command's own write was lost, this also finds that version in the log,
- * and sets result.is_written. */
+/* If the reply to this command's own write was lost, this also finds the version in the log, and
+ * sets result.is_written. */
 int apply_is_overtaken(struct apply *a, bool *ret)
 {
     _cleanup_versions_ struct versions now = {0};
@@ -483,8 +483,8 @@ int apply_upload_ahead(struct apply *a, bool *ret_has_worked)
     return apply_write_parts(a, unused);
 }
 
-/* Runs the last checks, and stores the permissions and the parts that the version needs. Adds the
- * small parts to `operations`. *ret_revision is the revision at which the values were unchanged. */
+/* Runs the last checks, and stores the version's permissions and parts. Adds the small parts to
+ * `operations`. *ret_revision is the revision at which the values were unchanged. */
 static int prepare_write(struct apply *a, json_t *operations, int64_t *ret_revision)
 {
     int r = check_freeze(a);

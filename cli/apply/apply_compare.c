@@ -34,8 +34,8 @@ static int heed_stored_marks(struct apply *a, struct site *site)
 }
 
 /* Prints the notes, warnings and errors of the site. They quote source lines, which may have a
- * secret that only the store marks, so this reads the store first. If that fails, no line with
- * values is shown. */
+ * secret that only the store marks, so this reads the store first. If the read fails, no line
+ * with values is shown. */
 static void tell_findings(struct apply *a, const struct site *site)
 {
     const bool has_any = site->faults.len + site->warnings.len + site->notes.len > 0;
@@ -152,8 +152,8 @@ static int check_store(struct apply *a)
     if (a->first_round.unfit.code != 0) {
         return err_copy(&a->error, &a->first_round.unfit);
     }
-    /* From now on, calls wait for a lost store to return. A store that is away from the start is
-     * reported at once. */
+    /* From now on, calls wait for a lost store to return. If the store is away from the start,
+     * this is reported at once. */
     rpc_outlast(a->cli->rpc, APPLY_TTL_S);
     if (a->policy.reads_directory && site_check_cluster(&a->change.site, cluster, &a->error) != 0) {
         return a->error.code;
@@ -222,7 +222,7 @@ static int read_groups(struct apply *a)
         &a->store, a->cli->rpc, &a->first_round, find_known_site(a, &nearby), &a->error);
 
     if (r == V3_REFUSED && a->first_round.hosts == NULL) {
-        /* This replaces the error by one that names the missing permission. */
+        /* This makes the error name the missing permission. */
         (void)arrival_try(a->cli, &a->error);
     }
     if (a->store.user[0] != '\0') {
@@ -240,7 +240,7 @@ static int read_groups(struct apply *a)
 /* ---- what has happened meanwhile ---- */
 
 /* Fails if a rollback has come while this apply was waiting, since the directory still has the
- * change that was rolled back. */
+ * undone change. */
 static int check_rollbacks(struct apply *a)
 {
     const int64_t arrived_at = a->policy.reads_directory ? a->plan.queue.arrived_at : 0;

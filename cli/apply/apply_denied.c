@@ -24,7 +24,7 @@ static char *user_of(const struct cli *cli)
 }
 
 /* Returns whether the user may not read or write one of these keys. The store checks the
- * permissions for both branches of a txn, so the test stands in the branch that never runs. */
+ * permissions for both branches of a txn, so the test stands in the dead branch. */
 static bool is_denied(struct apply *a, json_t *keys)
 {
     _cleanup_err_ struct err e = {0};
@@ -145,8 +145,8 @@ static json_t *list_parts(struct apply *a, bool with_secrets)
     for (size_t i = 0; i < needed.n; i++) {
         add_key(&parts, (const char *)needed.entries[i].key.data);
     }
-    /* The user also needs the prefix below each value, since its group reads that too, and since
-     * the shape of a value at the top is stored there. */
+    /* The user also needs the prefix below each value, since its group reads this prefix too,
+     * and since the shape of a value at the top is stored there. */
     tree_add_all(&needed, &a->change.site.shapes);
     for (size_t i = 0; i < needed.n; i++) {
         _cleanup_free_ char *below = xasprintf("%s/", (const char *)needed.entries[i].key.data);
@@ -160,7 +160,7 @@ static json_t *list_parts(struct apply *a, bool with_secrets)
     return parts.all;
 }
 
-/* Appends the command that grants this permission, or that revokes it if `right` is NULL. */
+/* Appends the command to grant this permission, or to revoke it if `right` is NULL. */
 static void add_command(struct strbuf *out, const char *role, const char *right, const char *key)
 {
     _cleanup_free_ char *word = shell_word(key);
@@ -173,7 +173,7 @@ static void add_command(struct strbuf *out, const char *role, const char *right,
     strbuf_printf(out, " %s%s", permission_is_prefix(key) ? "--prefix " : "", word);
 }
 
-/* Appends a command for each edit that is not done. */
+/* Appends a command for each unfinished edit. */
 static void add_group_commands(struct strbuf *out, const struct role_edits *edits)
 {
     for (const struct role_edit *e = edits->all; e < edits->all + edits->n; e++) {

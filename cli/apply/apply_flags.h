@@ -1,6 +1,6 @@
 /* Turns the command line into the options of `decree apply`, `decree rollback` and `decree
- * restart`, and rejects flags that contradict each other. For example, --gate with --write-first
- * is an error, since the gate runs after canaries. */
+ * restart`, and rejects contradictory flags. For example, --gate with --write-first is an error,
+ * since the gate runs after canaries. */
 #ifndef DECREE_CLI_APPLY_FLAGS_H
 #define DECREE_CLI_APPLY_FLAGS_H
 

@@ -43,7 +43,7 @@ static bool has_open_edits(const struct role_edits *edits)
     return false;
 }
 
-/* Sends the open edits. It sends nothing if a version newer than `revision` exists, since that
+/* Sends the open edits. It sends nothing if a version newer than `revision` exists, since this
  * version may need the roles as they are. Each joining host changes the roles too, so a growing
  * fleet takes several tries. */
 static int send_edits(struct apply *a, struct role_edits *edits, int64_t revision)
@@ -74,7 +74,7 @@ static int send_edits(struct apply *a, struct role_edits *edits, int64_t revisio
         "run the command again when fewer hosts join");
 }
 
-/* Grants the new permissions, and then revokes those that would leak a secret. If is_early is
+/* Grants the new permissions, and then revokes the permissions leaking a secret. If is_early is
  * set, only the groups with hosts get their grants. */
 static int prepare_roles(struct apply *a, struct role_changes changes, bool is_early)
 {
@@ -169,7 +169,7 @@ int apply_grant_early(struct apply *a)
 /* ---- around a question ---- */
 
 /* Returns whether a group has lost a wide permission that would show it a new secret. It must
- * not get that permission back, and so needs the narrow ones for its live files. */
+ * not get it back, and so needs the narrow permissions for its live files. */
 static bool has_narrowed_roles(const struct role_edits *edits)
 {
     for (size_t i = 0; i < edits->n; i++) {

@@ -212,8 +212,8 @@ static void add_host(struct apply *a, const char *name, struct texts groups, str
     }
 }
 
-/* Returns the hosts that have failed in the newest apply with a failure since the current
- * version. Without such an apply, it returns the hosts that have failed the current version. */
+/* Returns the failed hosts of the newest apply with a failure since the current version. Without
+ * such an apply, it returns the failed hosts of the current version. */
 static struct texts failed_hosts(const struct apply *a)
 {
     const struct versions *unwritten = &a->store.unwritten;

@@ -128,8 +128,8 @@ static void admit(struct apply *a, const struct host_record *record, struct text
     apply_add_newcomer(a, record, groups, &answer);
 }
 
-/* Reads the records that match the pattern, or all if it is NULL, and admits each absent host
- * that runs now. */
+/* Reads the records matching the pattern, or all if it is NULL, and admits each absent host that
+ * runs now. */
 static int admit_running(struct apply *a, const char *pattern, json_t *absent)
 {
     _cleanup_fleet_ struct fleet now = {0};

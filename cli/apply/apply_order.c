@@ -16,7 +16,7 @@ enum {
     LOOK_MS = 100,
 };
 
-/* What the command sees in the queues of all groups. */
+/* The state of the queues of all groups. */
 struct lines {
     size_t n_released;
     const char *next; /* the first label that still waits; or NULL */

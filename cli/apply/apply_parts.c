@@ -16,7 +16,7 @@ enum {
     DELETIONS_MIN = 49, /* so many deletions fit into the txn even beside the most values */
     /* If failed applies have left more parts than this, no further pieces are stored before the
      * plan, or a job that fails again and again could fill the store. The plan then gets copies
-     * of the pieces, which end with it, as those of a dry run do. */
+     * of the pieces, which end with it, as in a dry run. */
     LEFTOVERS_MAX = 64,
 };
 
@@ -45,7 +45,7 @@ static bool is_stored(const struct apply *a, const char *key)
 struct parts {
     const struct apply *a;
     json_t *unused;      /* {KEY: its revision}: the stored parts that no step has named yet */
-    struct tree missing; /* the parts that the store lacks */
+    struct tree missing; /* the parts missing in the store */
 };
 
 static struct parts parts_begin(const struct apply *a)
@@ -156,8 +156,7 @@ int apply_upload_pieces(struct apply *a)
 
     for (const struct site_group *g = a->change.site.groups;
          g < a->change.site.groups + a->change.site.n_groups; g++) {
-        /* Skip a group that does not exist yet, since setting up the first group deletes all
-         * keys of the site. */
+        /* Skip a new group, since setting up the first group deletes all keys of the site. */
         if (snapshot_group(&a->store, g->name)->is_listed) {
             use_pieces(&p, g->name, &g->bundle.pieces);
         }
@@ -183,8 +182,8 @@ void apply_propose_pieces(struct apply *a, const struct site_group *g)
 
 /* ---- unused parts ---- */
 
-/* Returns how many of the stored versions stay. The new version pushes the oldest one out of a
- * full log. */
+/* Returns how many of the stored versions stay. The new version pushes the oldest version out of
+ * a full log. */
 static size_t count_kept(const struct apply *a)
 {
     return MIN(a->store.versions.n, (size_t)VERSIONS_KEPT - 1);

@@ -16,7 +16,8 @@
 #include "tree_pack.h"
 #include "values_txn.h"
 
-enum { SOURCES_MAX = 10 /* distinct causes of a failed plan */ };
+/* So many distinct causes of a failed plan are shown with their source lines. */
+enum { SOURCES_MAX = 10 };
 
 /* ---- the question ---- */
 
@@ -36,8 +37,8 @@ static void propose_group(
     texts_add(&a->memory, names, name);
 }
 
-/* Proposes a bundle for each changed group, and an empty one for each removed group. Returns the
- * names of these groups. */
+/* Proposes a bundle for each changed group, and an empty bundle for each removed group. Returns
+ * the names of these groups. */
 static struct texts propose_groups(struct apply *a)
 {
     struct texts names = {0};
@@ -59,7 +60,7 @@ static struct texts propose_groups(struct apply *a)
     return names;
 }
 
-/* Returns a sentence that says which services cannot be tested, since their group lacks a
+/* Returns a sentence saying which services cannot be tested, since their group lacks a
  * permission. The caller frees it. */
 static char *describe_lack(const struct apply *a, const struct site_group *g)
 {
@@ -73,7 +74,7 @@ static char *describe_lack(const struct apply *a, const struct site_group *g)
 }
 
 /* Returns whether unchanged services must report their edited files too. A normal apply needs no
- * answer from the hosts that it leaves alone. */
+ * answer from the unchanged hosts. */
 static bool wants_edits(const struct apply *a)
 {
     return a->options.repairs || a->options.is_dry_run || a->is_for_edits;
@@ -84,8 +85,8 @@ static bool is_running(const struct host_record *record)
     return record != NULL && record->is_alive && record->head.takes_site;
 }
 
-/* Returns whether the host has a service from the store. A host without one may not even see the
- * question. */
+/* Returns whether the host has a service from the store. A host without such a service may not
+ * even see the question. */
 static bool has_site_service(const struct host_record *record)
 {
     host_record_for_each (s, record) {

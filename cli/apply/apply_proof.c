@@ -193,7 +193,7 @@ void apply_name_untested(struct apply *a)
 
 /* ---- the proof ---- */
 
-/* Returns whether the service needs no further canary. In a rollback, that holds for each
+/* Returns whether the service needs no further canary. In a rollback, this holds for each
  * changed service, even if it fails on all hosts of a kind or has no rollout. */
 static bool is_proven(const struct apply *a, const char *group, const char *service)
 {

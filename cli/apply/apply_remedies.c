@@ -35,7 +35,7 @@ static bool has_refused(const struct service_line *s)
     return service_state_coarse(s->state) == HOST_REFUSED && s->rendered_revision != 0;
 }
 
-/* A plan renders the values of the store, even those that a host has refused. So an earlier put
+/* A plan renders the values of the store, even after a host has refused them. So an earlier put
  * can fail a good version, and the user must hear of it. */
 void apply_name_refused_puts(struct apply *a)
 {

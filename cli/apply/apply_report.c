@@ -208,8 +208,8 @@ static void summarize(struct apply *a)
     }
 }
 
-/* Returns whether long diffs may be shortened. They may not for a signer, who must read all that
- * the signature covers, nor with --no-plan, which is the way to see the whole diff. */
+/* Returns whether long diffs may be shortened. They may not for a signer, since a signer must
+ * read the whole signed change, nor with --no-plan, which is the way to see the whole diff. */
 static bool may_cut_diffs(const struct apply *a)
 {
     return a->policy.reads_directory && !a->change.signing.is_on && !a->options.skips_checks;

@@ -11,7 +11,7 @@
 /* All owned. */
 struct apply_result {
     bool is_json;
-    struct strbuf text; /* the text that is not printed yet */
+    struct strbuf text; /* the unprinted text */
     /* The printed rows of the site's changes, so that no diff is printed twice. */
     struct strbuf printed_rows;
 
@@ -27,20 +27,20 @@ struct apply_result {
     /* The remaining members serve only the output. */
     json_t *files, *values, *rights, *kept_services, *given_up, *untested, *warnings; /* arrays */
     json_t *unverified; /* NULL, or rows as in `files` and `values`, against the verified version */
-    json_t *stops;      /* an array with the causes that have stopped the apply */
+    json_t *stops;      /* an array with the causes of the apply's stop */
     json_t *messages;   /* an array of the messages of site_message.h */
     json_t *unproven;   /* like `untested`, for gaps in a version that counts as tested */
     json_t *setups;     /* like `untested`, for the setups that have run */
     json_t *gaps;       /* {SERVICE: {REASON: {HOST: {}}}}, until these gaps go into `unproven` */
     json_t *undrained;  /* as `gaps`; each host is true once it is printed */
-    json_t *closed_gaps; /* an object whose keys are the reasons that no longer count */
+    json_t *closed_gaps; /* an object with the closed reasons as its keys */
     json_t *plan, *arrival, *revert, *waves, *troubles; /* each may be NULL */
 };
 
 struct apply_result apply_result_make(bool is_json);
 void apply_result_deinit(struct apply_result *r);
 
-/* Prints the text that was collected so far, and then this text. With -o json, it drops both. */
+/* Prints the text collected so far, and then this text. With -o json, it drops both. */
 _printf_(2, 3) void apply_result_say(struct apply_result *r, const char *format, ...);
 /* Prints each line as a message of this severity, unless it was printed before, and keeps it for
  * the JSON. */
@@ -59,7 +59,7 @@ void apply_result_name_gaps(struct apply_result *r);
 /* Collects a service that changes on this host without a drain. Repeated calls count once. */
 void apply_result_note_undrained(
     struct apply_result *r, const char *service, const char *host, const char *why);
-/* Prints the collected drains as "untested". A further call prints only what is new. */
+/* Prints the collected drains as "untested". A further call prints only the new entries. */
 void apply_result_name_undrained(struct apply_result *r);
 /* Prints each line of the array as a note, and keeps them. */
 void apply_result_name_troubles(struct apply_result *r, json_t *lines_consume);

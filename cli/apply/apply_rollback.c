@@ -86,8 +86,7 @@ static const struct version_record *find_failed_apply(const struct apply *a)
     return NULL;
 }
 
-/* Returns why the target that the command has guessed may be wrong, or NULL. The caller frees
- * the text. */
+/* Returns why the guessed target may be wrong, or NULL. The caller frees the text. */
 static char *describe_last_event(const struct apply *a)
 {
     const struct version_record *head = a->store.head, *failure = find_failed_apply(a);
@@ -146,7 +145,7 @@ int rollback_check_start(struct apply *a)
     return 0;
 }
 
-/* Ends a rollback that has just stopped a running apply. The user wanted that apply undone, and
+/* Ends a rollback that has just stopped a running apply. The user wanted this apply undone, and
  * its hosts roll back by themselves, so no older version is written. */
 static int stay_after_ended_apply(struct apply *a)
 {

@@ -87,7 +87,7 @@ static bool has_waiting_hosts(const struct fleet *f, const char *cohort)
 }
 
 /* Returns whether a waiting host of the cohort has never had files. A retry is skipped then:
- * this host would keep the refused files, since it has no others. */
+ * this host would keep the refused files, since it has no other files. */
 static bool has_new_host(const struct fleet *f, const char *cohort)
 {
     for (size_t i = 0; i < f->n; i++) {
@@ -182,7 +182,7 @@ static bool loses_services(const struct apply *a, const struct site_group *last)
 }
 
 /* Deletes the rollouts of the group's removed services. Their keys end with SERVICE@DIGEST. A
- * key that is newer than this version stays, since it may belong to the next version. */
+ * key newer than this version stays, since it may belong to the next version. */
 static void sweep_group(struct apply *a, const char *group)
 {
     _cleanup_free_ char *start = xasprintf(FLEET_ROLLOUTS SITE_GROUP_VALUES "%s/", group);

@@ -89,7 +89,7 @@ static int fail(struct apply *a, int r)
 }
 
 /* Waits for the hosts, and tidies up. A retry of earlier versions must not change the verdict on
- * a new version, and so comes after that verdict. */
+ * a new version, and so comes after the verdict. */
 static struct followed follow(struct apply *a)
 {
     const bool retries = a->policy.retries_services && apply_has_stuck_services(a);
@@ -125,8 +125,8 @@ static void end_dry_run(struct apply *a)
     }
 }
 
-/* Cleans up after an apply that has written nothing. `r` is the result of its steps. Returns the
- * exit code. */
+/* Cleans up after an apply without a write. `r` is the result of its steps. Returns the exit
+ * code. */
 static int wind_up(struct apply *a, int r)
 {
     int code = EXIT_DONE;
@@ -150,7 +150,7 @@ static int wind_up(struct apply *a, int r)
 
 /* Returns whether the command keeps the lock while it waits for the hosts. It does so to revoke
  * permissions, and after a tested version, which the next command would otherwise record as
- * unused. An untested version may take long to arrive, and its fix must not wait for that. */
+ * unused. An untested version may take long to arrive, and its fix must not wait so long. */
 static bool needs_lock_to_end(const struct apply *a)
 {
     const bool is_tested = a->result.is_written && a->policy.has_turns;
@@ -208,7 +208,7 @@ static struct followed run_steps(struct apply *a)
 /* ---- the last words of an apply ---- */
 
 /* Handles a version that a host has refused after its write: rolls it back if the user has asked
- * for that, and else prints advice. */
+ * for it, and else prints advice. */
 static void go_back(struct apply *a)
 {
     const bool is_written = a->result.is_written;
@@ -311,7 +311,7 @@ int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret
                     : "");
             earlier.had_asked = earlier.has_asked;
             place = a.plan.queue;
-            /* So that the next run notices a rollback that has come first. */
+            /* So that the next run notices an intervening rollback. */
             if (place.arrived_at == 0) {
                 place.arrived_at = a.store.head->revision + 1;
             }

@@ -79,8 +79,8 @@ bool apply_has_left_setups(const struct apply *a)
     return false;
 }
 
-/* Returns whether this apply deals with a setup that was left for later: the setup is due now,
- * or the new version has another script. */
+/* Returns whether this apply deals with a postponed setup: the setup is due now, or the new
+ * version has another script. */
 static bool is_settled_now(const struct apply *a, const struct plan_host *h, const char *service)
 {
     for (size_t i = 0; h != NULL && i < h->answer.n_lines; i++) {

@@ -9,13 +9,13 @@
 
 /* Returns whether a live, unpaused host has left a setup for later. */
 bool apply_has_left_setups(const struct apply *a);
-/* Call this after the plan. It names the due setups and the checks that wait for them, the
- * setups left for later, and in a rollback the setups that it does not undo. */
+/* Call this after the plan. It names the due setups and the checks waiting for them, the setups
+ * left for later, and in a rollback the setups that it does not undo. */
 void apply_preview_setups(struct apply *a);
 /* Call this during the turns. It names the hosts with a setup that have claimed their call since
  * the last time. */
 void apply_show_setups(struct apply *a);
-/* Records the setups that a host reports in its answer. */
+/* Records the setups from a host's answer. */
 void apply_note_setups(struct apply *a, const char *host, const struct call_answer *answer);
 /* Adds the hosts on which a setup has run to the JSON. If has_failed is set, it also prints
  * them. */

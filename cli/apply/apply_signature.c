@@ -107,7 +107,7 @@ int apply_sign(struct apply *a, enum statement_purpose purpose)
     a->signature.statement = statement;
     a->record.statement = (const char *)statement.stored.data;
     a->record.signer = pairs_get(s->usable, statement.key);
-    /* Replace the statement that was proposed before the question. */
+    /* Replace the statement proposed before the question. */
     for (size_t i = 0; i < a->proposal.bundles.n; i++) {
         if (strstr((const char *)a->proposal.bundles.entries[i].key.data,
                 SITE_PROPOSED SITE_PROPOSED_SIGNED) != NULL) {

@@ -1,4 +1,4 @@
-/* Creates and frees the state of an apply, and has small helpers that several steps share. */
+/* Creates and frees the state of an apply, and has small helpers for several steps. */
 #include "apply_state.h"
 
 #include "clock.h"

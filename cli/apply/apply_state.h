@@ -23,7 +23,7 @@
 #include "snapshot_read.h"
 #include "versions.h"
 
-/* The changes that this command has made to the roles of groups. apply_grants.c fills it. */
+/* This command's changes to the roles of groups. apply_grants.c fills it. */
 struct apply_grants {
     /* The edits before the write, which are undone if nothing is written. */
     struct role_edits edits;
@@ -50,7 +50,7 @@ struct apply_signature {
 /* How far the hosts may go in a rollback with --write-first: up to the label `released`.
  * apply_order.c fills it. */
 struct apply_order {
-    struct plan_lease *lease; /* the lease of the keys with that label, or NULL */
+    struct plan_lease *lease; /* the lease of the keys with this label, or NULL */
     const char *released;
 };
 
@@ -105,7 +105,7 @@ struct apply {
     struct apply_publisher publisher;
     struct arena memory;
 
-    /* What the command has read and decided. */
+    /* The command's reads and decisions. */
     struct first_round first_round;
     struct snapshot store; /* apply_follow frees the records of the hosts in it */
     struct changeset change;
@@ -118,21 +118,21 @@ struct apply {
     /* A rollback to an equal site, as after --repair; it may still restore edits. */
     bool is_for_edits;
 
-    /* What happens on the hosts. */
+    /* The work on the hosts. */
     struct open_plan plan;
     struct apply_proposal proposal;
     struct plan_answers answers;
     struct coordinator turns;
     json_t *positions; /* the position of each host in turns.all, by its name */
     json_t *setups;    /* by host: null after its claim, and then {SERVICE: whether it has ended} */
-    /* The hosts whose new files are unknown; the value is true if they have not answered. */
+    /* The hosts with unknown new files; the value is true if they have not answered. */
     json_t *unproven;
     enum apply_verdict verdict;
     bool had_down; /* some service was down before the write */
     /* Hosts have refused puts, which may be the cause of a failure, and not the version. */
     bool has_refused_puts;
 
-    /* What the command writes to the store. */
+    /* The command's writes to the store. */
     /* The record of this apply; its time identifies it until it has a number. */
     struct version_record record;
     struct texts touched; /* the hosts of these groups must read this version */
@@ -164,16 +164,15 @@ static inline int64_t apply_number(const struct apply *a)
 /* ---- apply_state.c ---- */
 
 void apply_init(struct apply *a, struct cli *cli, const struct apply_options *options);
-/* Makes the subject of the commit the message of the version, unless that commit is live
- * already. */
+/* Makes the subject of the commit the message of the version, unless the commit is live already. */
 void apply_take_subject(struct apply *a);
 void apply_deinit(struct apply *a);
 #define _cleanup_apply_ _cleanup_(apply_deinit)
-/* Returns what a message about this site needs in order to quote its source line without showing
- * a secret. */
+/* Returns the sources from which a message about this site quotes a line without showing a
+ * secret. */
 struct site_sources apply_sources(const struct apply *a, const struct site *site);
 void apply_warn(struct apply *a, struct bytes lines);
-/* Reads what `needs` lists, and adds it to the snapshot. */
+/* Does the reads in `needs`, and adds the answers to the snapshot. */
 int apply_fetch(struct apply *a, struct needs *needs);
 /* Fills record.user, unless it is known. */
 void apply_find_user(struct apply *a);
@@ -208,7 +207,7 @@ void apply_make_remark(struct apply *a);
 
 /* ---- apply_remedies.c ---- */
 
-/* After a refusal, names the puts that hosts have refused, and sets has_refused_puts. */
+/* After a refusal, names the refused puts, and sets has_refused_puts. */
 void apply_name_refused_puts(struct apply *a);
 /* Prints advice for failing hosts, and returns true. Returns false, and prints nothing, if a
  * version is the likely cause, so that a rollback would help. */
@@ -235,7 +234,7 @@ int apply_check_token_hold(struct apply *a);
 /* For an unchanged, signed site: writes SIGNED_SCOPES again if it differs from the site, since
  * older commands do not keep it up to date. */
 void apply_repair_scopes(struct apply *a);
-/* Returns the hosts of a signed site that had no pin at the start, as an array that the caller
+/* Returns the hosts of a signed site that had no pin at the start, as an array, which the caller
  * owns. */
 json_t *apply_list_unpinned(const struct apply *a);
 void apply_name_pins(struct apply *a, const json_t *unpinned);
@@ -264,16 +263,15 @@ int apply_mark_secrets(struct apply *a);
 int apply_grant(struct apply *a);
 /* Returns whether the groups keep permissions that the site no longer needs. */
 bool apply_has_unused_permissions(const struct apply *a);
-/* If the site is current, this revokes the permissions that it no longer needs. Otherwise it
- * undoes the command's own edits. It adds the edits to *ret, so the caller can name those that
- * have failed. */
+/* If the site is current, this revokes its unused permissions. Otherwise it undoes the command's
+ * own edits. It adds the edits to *ret, so the caller can name the failed edits. */
 int apply_revoke(struct apply *a, bool is_current, struct role_edits *ret);
 
 /* ---- apply_parts.c ---- */
 
 /* Writes new pieces of large files, for the plan and for the version. */
 int apply_upload_pieces(struct apply *a);
-/* After apply_upload_pieces: adds the group's pieces that the store still lacks to the proposal. */
+/* After apply_upload_pieces: adds the group's still missing pieces to the proposal. */
 void apply_propose_pieces(struct apply *a, const struct site_group *g);
 /* Returns whether the missing parts are too large for the txn of the version. */
 bool apply_has_large_parts(const struct apply *a);
@@ -287,8 +285,8 @@ int apply_write_parts(struct apply *a, json_t *operations);
 
 /* Keeps result.text as the diff of this apply. */
 void apply_keep_diff(struct apply *a);
-/* Call this before the first write of the record. It finds record.user, and returns the
- * operation that stores the diff, which the caller owns. Later calls return NULL. */
+/* Call this before the first write of the record. It finds record.user, and returns the put of
+ * the diff, which the caller owns. Later calls return NULL. */
 json_t *apply_publish_begin(struct apply *a);
 /* Lists this apply among the applies without a write. */
 void apply_note_unwritten(struct apply *a, enum version_outcome outcome);
@@ -365,8 +363,8 @@ void apply_add_newcomer(struct apply *a, const struct host_record *record, struc
 
 /* Reads the hosts again, and hands the new and returned hosts to the coordinator. */
 int apply_admit_newcomers(struct apply *a);
-/* After the write: adds the tested newcomers to the snapshot. Returns the names of the new hosts
- * that were never called, as an array that the caller owns. */
+/* After the write: adds the tested newcomers to the snapshot. Returns the names of the new,
+ * uncalled hosts, as an array, which the caller owns. */
 json_t *apply_settle_newcomers(struct apply *a);
 
 /* ---- apply_proof.c ---- */

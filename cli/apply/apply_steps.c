@@ -291,7 +291,7 @@ static int write_first(struct apply *a)
 }
 
 /* Records the apply as interrupted, in case this command is killed. The write of the version
- * deletes that record. */
+ * deletes this record. */
 static int note_start(struct apply *a)
 {
     apply_note_unwritten(a, VERSION_INTERRUPTED);

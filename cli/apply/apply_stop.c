@@ -135,7 +135,7 @@ static void explain_hosts(struct apply *a)
     }
 }
 
-/* Returns the names of the hosts that have dropped out, as a text that the caller frees. */
+/* Returns the names of the dropped hosts, as a text, which the caller frees. */
 static char *name_dropped_hosts(const struct apply *a)
 {
     json_auto_t *names = json_array();

@@ -39,8 +39,8 @@ static void tally_add(struct hazard_tally *t, const struct hazard *h, const char
 }
 
 /* Returns whether the host's answer has compared the files of this service. Its hazards then
- * replace those in the record, since the answer is newer, and knows whether the version fixes
- * the file. */
+ * replace the hazards in the record, since the answer is newer, and knows whether the version
+ * fixes the file. */
 static bool has_compared(const struct plan_host *h, const char *service)
 {
     for (size_t i = 0; h != NULL && i < h->answer.n_lines; i++) {
@@ -200,7 +200,7 @@ static void append_kind(struct apply *a, enum stop_kind kind, struct strbuf *out
 static void name_stop(struct apply *a, const struct stop *s, enum stop_effect effect)
 {
     _cleanup_free_ char *cause = text_escaped(bytes_str(s->cause));
-    /* A rollback leaves out the remedy for a lost edit, since that is advice for an apply. */
+    /* A rollback leaves out the remedy for a lost edit, since it is advice for an apply. */
     _cleanup_free_ char *line = a->policy.reads_directory || s->kind != STOP_LOST_EDIT
         ? xasprintf("%s. %s", cause, s->remedy)
         : xstrdup(cause);

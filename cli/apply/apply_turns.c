@@ -22,7 +22,7 @@ enum {
     INCIDENT_LOOK_SHARE = 10,
     /* After this time, the output names the hosts that owe a confirmation. */
     OVERDUE_MS = 30 * 1000,
-    PRESENCE_MS = 1000, /* the time between two checks for hosts that have left */
+    PRESENCE_MS = 1000, /* the time between two checks for departed hosts */
     SILENT_MS = 5000,   /* after this time, the output names a host that has not claimed its call */
     HOSTS_PER_COLLECT_MS = 500,
     SHOW_MS = 3000, /* so long a result waits for equal results of other hosts */
@@ -36,13 +36,13 @@ struct shell {
     struct err cause; /* the error of the command's first failure */
     int rc;
     uint64_t show_ms;       /* when to print the waiting rows; 0 if no row waits */
-    uint64_t named_bake_ms; /* when the last bake that the output has announced began */
+    uint64_t named_bake_ms; /* when the last announced bake began */
     uint64_t look_ms;       /* when to check for a freeze or a put again */
     int64_t named_round;    /* the last round whose overdue hosts the output has named */
-    /* The output has named the slow units of the hosts that were called until then. */
+    /* The output has named the slow units of the hosts called until then. */
     uint64_t named_call_ms;
-    uint64_t presence_ms; /* when to check for hosts that have left again */
-    /* The output has named the silent hosts that were called until then. */
+    uint64_t presence_ms; /* when to check for departed hosts again */
+    /* The output has named the silent hosts called until then. */
     uint64_t named_silence_ms;
     bool has_named_first;
     bool has_left; /* the command no longer hears the hosts */
@@ -253,8 +253,8 @@ static void name_overdue_hosts(struct shell *s)
     }
 }
 
-/* Returns what the host's plan says that it does to units, such as "restart app.service", or
- * NULL if nothing. The caller frees the text. */
+/* Returns the work on units in the host's plan, such as "restart app.service", or NULL if there
+ * is none. The caller frees the text. */
 static char *list_unit_work(const struct apply *a, const char *host)
 {
     const struct plan_host *asked = plan_answers_find(&a->answers, host);
@@ -405,7 +405,7 @@ static int take_news(struct shell *s)
     return r;
 }
 
-/* Reads answers until the command has seen all that the store has. This follows a failed guard
+/* Reads answers until the command has seen all answers in the store. This follows a failed guard
  * or a lost link. */
 static int catch_up(struct shell *s)
 {

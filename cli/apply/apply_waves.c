@@ -37,7 +37,7 @@ static void add_to_wave(json_t *waves, const struct apply_host *h)
     }
 }
 
-/* Runs a coordinator on a copy of the hosts, and returns the waves as an array that the caller
+/* Runs a coordinator on a copy of the hosts, and returns the waves as an array, which the caller
  * owns. */
 static json_t *foresee(const struct apply *a, uint64_t *ret_ms)
 {

@@ -10,7 +10,7 @@ enum { WARNINGS_MAX = 20 };
 struct search {
     const struct changeset *c;
     const char *groups[2];
-    /* The settings that have a warning for this pair of groups; a list counts as one. */
+    /* The settings with a warning for this pair of groups; a list counts as one. */
     struct str_list named;
     size_t n_warnings;
     struct strbuf *out;

@@ -1,5 +1,5 @@
 /* If two groups of a host give different values for a key, the order of its groups decides, and
- * git does not show that order. So an apply warns about it. For example, web/values.yaml and
+ * git does not show this order. So an apply warns about it. For example, web/values.yaml and
  * cache/values.yaml set different timeouts, and web1 is in both groups. */
 #ifndef DECREE_CLI_GROUP_CONFLICTS_H
 #define DECREE_CLI_GROUP_CONFLICTS_H

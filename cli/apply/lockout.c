@@ -108,8 +108,8 @@ static int begin_login(struct lockout *l, const char *ssh_host, enum lockout_sta
     return 0;
 }
 
-/* Begins the first login to the next SSH host that may change. If there is none, a host that was
- * chosen earlier stays chosen, since it may yet take its turn.
+/* Begins the first login to the next SSH host that may change. If there is none, an earlier
+ * chosen host stays chosen, since it may yet take its turn.
  *
  * Only a login tells for sure which host an SSH name leads to. But each login may cost a prompt,
  * so a name that matches an unchanged host is skipped without one. */

@@ -3,7 +3,7 @@
  * example, a version moves sshd to another port. The second login to web1 fails, and fails again
  * 31 s later, so the apply stops and the hosts roll back.
  *
- * The functions with an int result return what the steps in apply_state.h return. */
+ * The functions with an int result have the results of the steps in apply_state.h. */
 #ifndef DECREE_CLI_LOCKOUT_H
 #define DECREE_CLI_LOCKOUT_H
 

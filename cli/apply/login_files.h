@@ -1,5 +1,5 @@
 /* An apply tests the SSH login (lockout.h) only if it changes a file that could break it. This
- * module knows these files: those of sshd, PAM and firewalls, and authorized keys. For example,
+ * module knows the files of sshd, PAM and firewalls, and authorized keys. For example,
  * /etc/ssh/sshd_config is one, and /etc/nginx/nginx.conf is not. */
 #ifndef DECREE_CLI_LOGIN_FILES_H
 #define DECREE_CLI_LOGIN_FILES_H

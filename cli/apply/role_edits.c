@@ -1,4 +1,4 @@
-/* A member takes many edits in one call (site.proto). If that call fails, or the store is etcd,
+/* A member takes many edits in one call (site.proto). If this call fails, or the store is etcd,
  * each edit gets a call of its own, which also tells why it has failed.
  *
  * The call with many edits names the revision of the roles, so the member rejects a late copy of
@@ -28,7 +28,7 @@ static void add_some(
 }
 
 /* A host that may read only "/a/" takes the key "/a" for missing. So the permission for the key
- * is granted before that for the prefix, and revoked after it. */
+ * is granted before the permission for the prefix, and revoked after it. */
 void role_edits_add(struct role_edits *e, const char *group, struct texts keys, bool revokes)
 {
     const struct role_edit model = {.group = group, .revokes = revokes};
@@ -60,7 +60,7 @@ static json_t *range_of(const char *key)
     return v3_keys(bytes_str(key), strbuf_bytes(&end));
 }
 
-/* Returns the request that grants or revokes this permission, which the caller owns. */
+/* Returns the request to grant or revoke this permission, which the caller owns. */
 static json_t *request_of(const struct role_edit *edit)
 {
     json_t *range = range_of(edit->key);
@@ -98,8 +98,8 @@ static int send_one(struct role_edit *edit, struct rpc *rpc, struct err *reterr)
     return r;
 }
 
-/* Sends n edits in one call, and sets their states. The edits that the member has not reached
- * stay open. */
+/* Sends n edits in one call, and sets their states. An edit stays open if the member has not
+ * reached it. */
 static int send_many(
     struct role_edit *edits, size_t n, uint64_t *auth_revision, struct rpc *rpc, struct err *reterr)
 {

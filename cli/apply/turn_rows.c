@@ -95,7 +95,7 @@ static void add_part(struct strbuf *line, const char *part)
     }
 }
 
-/* Returns all of the line that follows the names of the hosts, except the time. */
+/* Returns the rest of the line after the names of the hosts, except the time. */
 static char *details_of(const struct turn_row *row)
 {
     struct strbuf line = {0};

@@ -37,7 +37,7 @@ void turn_rows_deinit(struct turn_rows *rows);
 void turn_rows_add(struct turn_rows *rows, struct turn_row row);
 /* Appends the rows that are not shown yet. Hosts with the same result share a line. */
 void turn_rows_show(struct turn_rows *rows, struct strbuf *text);
-/* Returns the rows of the hosts with this role, as an array that the caller owns. */
+/* Returns the rows of the hosts with this role, as an array, which the caller owns. */
 json_t *turn_rows_json(const struct turn_rows *rows, enum call_role role);
 /* Returns the row with the failure of this host, or NULL if it has not failed. */
 const struct turn_row *turn_rows_failure(const struct turn_rows *rows, const char *host);

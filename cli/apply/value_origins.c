@@ -23,7 +23,7 @@ struct override {
 
 struct overrides {
     struct override *all;
-    size_t n, n_users; /* n_users counts the hosts that use the changed value */
+    size_t n, n_users; /* n_users counts the hosts using the changed value */
 };
 
 static void overrides_deinit(struct overrides *x)

@@ -1,7 +1,6 @@
 /* A changed key alone does not tell the user which file has changed it, or whether any host uses
- * it. So each row of a value gets its file and line, and the values that override it. For
- * example, a change in web/values.yaml gets the remark that hosts/web1.yaml overrides it on
- * web1. */
+ * it. So each row of a value gets its file and line, and the overriding values. For example, a
+ * change in web/values.yaml gets the remark that hosts/web1.yaml overrides it on web1. */
 #ifndef DECREE_CLI_VALUE_ORIGINS_H
 #define DECREE_CLI_VALUE_ORIGINS_H
 

@@ -22,10 +22,10 @@
 
 enum { CHANGESET_REFUSED = 1, CHANGESET_LACKS_READS };
 
-/* What the user has asked for: the flags, the directory and the secrets. */
+/* The user's request: the flags, the directory and the secrets. */
 struct wanted {
     const struct apply_options *options; /* borrowed, as are the texts */
-    const char *cluster;                 /* the cluster that --to names, or NULL */
+    const char *cluster;                 /* the cluster named by --to, or NULL */
     bool can_ask;                        /* a person is at the terminal */
     struct checkout checkout;
     struct digest seed;    /* random; all new salts derive from it */
@@ -48,7 +48,7 @@ enum value_action {
     VALUE_SECRET_ADOPTED, /* the store has the supplied secret already */
     VALUE_SECRET_RETYPED, /* a text becomes a boolean, or the reverse */
     VALUE_ROSTER,         /* the hosts of a group differ from the trusted list */
-    VALUE_DERIVED, /* a key that the command derives: the shapes of values, or a signed list */
+    VALUE_DERIVED,        /* a derived key: the shapes of values, or a signed list */
 };
 
 struct value_change {
@@ -69,7 +69,7 @@ struct file_change {
 struct role_change {
     const char *group;
     struct texts grants, revocations;
-    /* The revocations that must happen first, or the group could read a new secret. */
+    /* These revocations must happen first, or the group could read a new secret. */
     struct texts leaks;
 };
 
@@ -79,7 +79,7 @@ struct role_changes {
     bool needs_root;
 };
 
-/* What a rollback does. It undoes the versions after `target`, up to and including `undone`. A
+/* The work of a rollback. It undoes the versions after `target`, up to and including `undone`. A
  * rollback with --only is called a merge, since its site combines three versions. */
 struct way_back {
     const struct version_record *target, *undone; /* NULL in an apply */
@@ -87,25 +87,24 @@ struct way_back {
     int64_t until;             /* in a merge, the changes after this revision stay */
     struct site before, after; /* in a merge, the sites of `target` and `undone` */
     struct tree secrets;       /* the secrets of the target, as version_read_secrets gives them */
-    /* The secrets that the undone versions have changed; this tree and the next two need only
-     * keys. */
+    /* The secrets changed by the undone versions; this tree and the next two need only keys. */
     struct tree changed_secrets;
-    struct tree unwanted_secrets; /* the secrets that the rollback deletes */
-    struct tree present_secrets;  /* the secrets that stay as the current version has them */
-    /* The puts that stood in place of the target's values; is_skipped marks a deletion. */
+    struct tree unwanted_secrets; /* the rollback deletes these secrets */
+    struct tree present_secrets;  /* these secrets stay as the current version has them */
+    /* These puts stood in place of the target's values; is_skipped marks a deletion. */
     struct tree puts;
     bool is_doubtful; /* a person should look at the notices first */
-    /* If the new version brings back an undone version, these are that version and the rollback
-     * that has undone it. Otherwise both are NULL. */
+    /* If the new version brings back an undone version, these are the undone version and its
+     * rollback. Otherwise both are NULL. */
     const struct version_record *returning, *undone_by;
 };
 
-/* What happens to the secrets. A key that is in neither `staying` nor `skipped` is compared like
- * any other value. */
+/* The fate of the secrets. A key in neither `staying` nor `skipped` is compared like any other
+ * value. */
 struct secret_changes {
     struct shaped supplied; /* by --secrets, or from the history for a rollback */
-    struct tree staying;    /* the secrets that are left alone, and that the new record names */
-    /* The secrets that are left alone, and that the new record does not name. */
+    struct tree staying;    /* these secrets are left alone, and the new record names them */
+    /* These secrets are left alone, and the new record omits them. */
     struct tree skipped;
     struct texts new_marks;
     bool needs_record; /* no key changes, but the record of the secrets does */
@@ -116,7 +115,7 @@ struct signing {
     struct trust trust;
     struct pairs usable; /* the signers whose keys the hosts know */
     struct pairs pinned; /* before an apply, the hosts should have these signers */
-    /* In a rollback, the keys that have signed the versions from which it is made. */
+    /* In a rollback, the signing keys of the versions from which it is made. */
     struct texts from;
     struct signed_store store;
     /* The checked version from which parts are taken over (trust.c), or NULL; borrowed. */
@@ -124,16 +123,17 @@ struct signing {
     struct site older;
     const struct site *verified; /* borrowed: the newest version of a present signer; or NULL */
     int64_t verified_number;
-    struct sealed sealed; /* the signed secrets that the new version may keep */
+    struct sealed sealed; /* the new version may keep these signed secrets */
     /* A former signer has signed the target of the rollback, so a person must vouch for it. */
     bool is_of_former_signer;
-    bool has_stale_secrets; /* somebody who is no signer has changed the secrets since the base */
+    /* Somebody other than a signer has changed the secrets since the base. */
+    bool has_stale_secrets;
     /* How many keys keep a put that the hosts would ignore once these keys are signed. */
     size_t n_ignored;
     bool trusts_last;
     bool renews; /* all hosts must see the new statement, even if nothing else changes */
 
-    /* If the usual diff does not show all that the statement covers, the signer must also read
+    /* If the usual diff does not show the whole signed change, the signer must also read
      * `unverified`, the difference from `verified`. */
     bool shows_unverified;
     struct site_difference unverified;
@@ -164,7 +164,7 @@ struct changeset {
     /* These members describe the new version. */
     struct site site;
     struct strbuf packed; /* the files of the site, packed for the store */
-    struct tree derived;  /* the keys that the command derives; see site_derived.h */
+    struct tree derived;  /* the derived keys; see site_derived.h */
     struct strbuf marks;  /* the prefixes of secret keys, from the store and from the site */
     struct version_record record; /* without its author, message and signature */
     struct way_back back;
@@ -172,14 +172,14 @@ struct changeset {
     struct signing signing;
 
     /* How the new version differs from the store. */
-    /* The services that the directory lacks, and that stay on the hosts. */
+    /* The directory lacks these services, and they stay on the hosts. */
     struct texts kept_services;
     struct file_change *files;
     size_t n_files;
     struct value_change *values;
     size_t n_values, n_conflicts;
     struct tree writes;   /* the values to write, sorted by key; is_deleted marks a deletion */
-    struct tree replaced; /* the old values that the version keeps for a rollback; see replaced.c */
+    struct tree replaced; /* the version keeps these old values for a rollback; see replaced.c */
     struct role_changes roles;
     bool has_site;    /* `site` is complete */
     bool is_compared; /* the difference from the store is complete */
@@ -189,8 +189,8 @@ struct changeset {
     struct arena memory;
 };
 
-/* Begins a change set, and takes over all that `wanted_consume` owns. The snapshot must outlive
- * c, and may still be empty. */
+/* Begins a change set, and takes over the contents of `wanted_consume`. The snapshot must
+ * outlive c, and may still be empty. */
 void changeset_begin(struct changeset *c, struct wanted *wanted_consume, const struct snapshot *s);
 void changeset_deinit(struct changeset *c);
 /* Runs the stages as far as the snapshot allows. Returns 0 when the change set is complete.
@@ -210,13 +210,13 @@ bool changeset_concerns_group(const struct changeset *c, const struct site_group
 /* Returns whether all hosts must see this version, because the store has gone back or the
  * signature must be renewed. Even an unchanged site is then tested and written. */
 bool changeset_concerns_all(const struct changeset *c);
-/* Returns the groups whose hosts must read this version. With asks_all, that includes each group
+/* Returns the groups whose hosts must read this version. With asks_all, this includes each group
  * of the site. */
 struct texts changeset_touched(const struct changeset *c, bool asks_all, struct arena *memory);
 /* Returns the names of the new, changed and removed services of a group. */
 struct texts changeset_redefined(
     const struct changeset *c, const struct site_group *g, struct arena *memory);
-/* Returns each service whose files or values change, as GROUP/NAME. For a very long list, it
+/* Returns each service with changed files or values, as GROUP/NAME. For a very long list, it
  * returns only "*". */
 struct texts changeset_changed_services(const struct changeset *c, struct arena *memory);
 
@@ -227,10 +227,10 @@ static inline bool permission_is_prefix(const char *key)
     return key[0] != '\0' && key[strlen(key) - 1] == '/';
 }
 
-/* Adds the reads that changeset_compare_roles lacks. Both are public because another command may
- * change the roles, so the command compares them again before the write. */
+/* Adds the missing reads for changeset_compare_roles. Both are public because another command
+ * may change the roles, so the command compares them again before the write. */
 void changeset_need_roles(const struct changeset *c, struct needs *ret);
-/* Returns the grants and revocations that each group needs for the new version. */
+/* Returns the grants and revocations of each group for the new version. */
 struct role_changes changeset_compare_roles(const struct changeset *c, struct arena *memory);
 /* Returns the change of this group. Its lists are empty if nothing changes. */
 struct role_change role_changes_find(struct role_changes changes, const char *group);

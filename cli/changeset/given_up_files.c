@@ -1,7 +1,7 @@
 /* When a version no longer has a file, each host must learn whether to remove or keep it, even a
- * host that has missed several versions. So each group has a list of the dests that it has given
- * up (agent/config/given_up.h). This file carries the lines of the last version over, and adds
- * those of the new version. The list is a file of the site, so it reaches the hosts with the
+ * host that has missed several versions. So each group has a list of its given-up dests
+ * (agent/config/given_up.h). This file carries the lines of the last version over, and adds the
+ * lines of the new version. The list is a file of the site, so it reaches the hosts with the
  * bundle. */
 #include "given_up.h"
 #include "set_names.h"
@@ -17,7 +17,7 @@ struct listing {
     bool is_same_site;                      /* all other files equal those of the last version */
     /* The lists of the last version, and of the target of a rollback. */
     struct given_up earlier, of_target;
-    struct given_up of_before; /* the list of the version before the one that --only undoes */
+    struct given_up of_before; /* for --only, the list from before the undone version */
     struct given_up next;      /* the new list, which borrows its dests */
     size_t n_new;
 };
@@ -63,8 +63,8 @@ static struct given_up_line *add_line(struct listing *l, enum given_up_kind kind
 
 /* ---- the two sites ---- */
 
-/* Returns the bits of the attributes that the group sets for this dest, or NULL if no section
- * and no tree has the dest. */
+/* Returns the bits of the group's attributes for this dest, or NULL if no section and no tree
+ * has the dest. */
 static const json_t *attrs_of(const struct site_group *g, const char *dest)
 {
     return g != NULL ? json_object_get(g->dests, dest) : NULL;
@@ -157,9 +157,9 @@ static bool loses_sections(const struct listing *l, const char *tree)
 /* ---- the lines of earlier versions ---- */
 
 /* Returns whether an earlier line for this dest still applies. The line of a file ends when a
- * section has the dest again. A rollback also adds a line for a tree that remains
- * (compare_trees). That line ends when a section within the tree goes, since the files of this
- * section may have to stay. */
+ * section has the dest again. A rollback also adds a line for a remaining tree (compare_trees).
+ * This line ends when a section within the tree goes, since the files of this section may have
+ * to stay. */
 static bool is_still_given_up(const struct listing *l, const char *dest)
 {
     if (is_tree(dest) && attrs_of(l->last, dest) != NULL) {
@@ -292,8 +292,8 @@ static void note_file(const struct listing *l, enum file_fate fate, const char *
         text_keep(&c->memory, dest), is_tree(dest) && keeps_all_files(l, dest)};
 }
 
-/* Returns the list that says what the target had done with this dest. If --only keeps later
- * versions, the list of its target counts only for the dests that leave the site. */
+/* Returns the list with the target's decision on this dest. If --only keeps later versions, the
+ * list of its target counts only for the dests leaving the site. */
 static const struct given_up *list_of_target(const struct listing *l, const char *dest)
 {
     const bool is_undone = attrs_of(l->last, dest) != NULL && attrs_of(l->wanted, dest) == NULL;
@@ -343,8 +343,8 @@ static void compare_section(struct listing *l, const char *name, const json_t *b
     }
 }
 
-/* Several trees may share a dest. If one of them goes, its files are given up like those of a
- * section. Otherwise a host would take them for files deleted from the remaining trees. */
+/* Several trees may share a dest. If one of them goes, its files are given up like the files of
+ * a section. Otherwise a host would take them for files deleted from the remaining trees. */
 static void compare_shared_tree(struct listing *l, const char *tree)
 {
     const size_t n_left = count_sections(l->wanted, tree);
@@ -425,9 +425,9 @@ static bool has_reverted_keeping(const struct given_up *list)
     return false;
 }
 
-/* Returns the revision to whose state the hosts restore the given-up files. That is usually the
- * revision of the target. If the target was a rollback itself, it is the revision to which that
- * rollback went, which the last line of its list has. Later applies carry that line on, so it
+/* Returns the revision to whose state the hosts restore the given-up files. This is usually the
+ * revision of the target. If the target was a rollback itself, it is the revision to which this
+ * rollback went, which the last line of its list has. Later applies carry the line on, so it
  * counts for them only if the rollback has undone the keeping of a file. */
 static int64_t revision_of_target(const struct listing *l)
 {
@@ -453,8 +453,8 @@ static bool ends_keeping(const struct listing *l, const struct given_up_line *li
     return is_kept_in(&l->earlier, line->dest);
 }
 
-/* Adds the lines of a rollback. Afterwards, only the files that its target had removed still
- * count as gone. */
+/* Adds the lines of a rollback. Afterwards, only the files removed in its target still count as
+ * gone. */
 static void go_back(struct listing *l)
 {
     for (size_t i = 0; i < l->next.n; i++) {
@@ -470,9 +470,8 @@ static void go_back(struct listing *l)
     }
 }
 
-/* After a restore of the store, hosts may have files of versions that the store has lost. The
- * command cannot compare the site with these versions, so it adds each line that they might
- * need. */
+/* After a restore of the store, hosts may have files of lost versions. The command cannot
+ * compare the site with these versions, so it adds each line for their possible files. */
 static void give_up_lost_versions(struct listing *l)
 {
     json_t *sections = l->wanted != NULL && l->c->policy.goes_back ? l->wanted->sections : NULL;
@@ -531,7 +530,7 @@ static bool is_needed(const struct listing *l)
 }
 
 /* Returns the site whose lists describe the target. The site of a merge has the lists of the
- * current version, so if --only undoes that version, the site before it counts instead. */
+ * current version, so if --only undoes the current version, the site before it counts instead. */
 static const struct site *site_with_lists(const struct changeset *c)
 {
     return c->policy.merges && !way_back_is_partial(c) ? &c->back.before : &c->site;

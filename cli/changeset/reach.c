@@ -1,5 +1,5 @@
-/* Finds out which groups a version concerns: those whose services, permissions or values change.
- * The hosts of all other groups have no work with it. */
+/* Finds out which groups a version concerns: the groups with changed services, permissions or
+ * values. The hosts of all other groups have no work with it. */
 #include "stages.h"
 
 bool changeset_changes_group(const struct changeset *c, const struct site_group *g)
@@ -27,7 +27,7 @@ static bool sees_key(const struct changeset *c, const struct site_group *g, stru
 bool changeset_concerns_group(const struct changeset *c, const struct site_group *g)
 {
     /* A rollback concerns each group that has had a version since the target, even if its files
-     * are equal. That version may have overwritten an edit by hand, as with --repair. */
+     * are equal. Such a version may have overwritten an edit by hand, as with --repair. */
     if (c->policy.goes_back && snapshot_group(c->store, g->name)->changed_at > c->back.revision) {
         return true;
     }

@@ -1,9 +1,9 @@
 /* A rollback must restore values that the files of its target do not have: secrets, and puts. So
- * a version keeps each secret and each put that it replaces, and the puts that stand in place of
- * the site's plain values. The command encrypts these entries.
+ * a version keeps each secret and each put replaced by it, and the puts standing in place of the
+ * site's plain values. The command encrypts these entries.
  *
  * An entry is its base, a line break, a letter, and the value. The base names the site's own
- * value at that time, so a rollback can tell whether the entry belongs to its target. It is
+ * value at this time, so a rollback can tell whether the entry belongs to its target. It is
  * STANDS if the version leaves the key alone. The letter HAS_DELETED also records that a
  * rollback has deleted a value of its site, since an absent key has no revision that could show
  * it. */
@@ -44,7 +44,7 @@ static bool lacks_put(const struct service_line *s, struct bytes key, const stru
     return false;
 }
 
-/* Returns whether the hosts have used this put, so that a rollback should restore it. That is
+/* Returns whether the hosts have used this put, so that a rollback should restore it. This is
  * false if a host has refused it, if it has a lease, or if the site signs the key. `now` is NULL
  * if somebody has deleted the key. */
 static bool has_run(const struct snapshot *store, struct bytes key, const struct tree_entry *now)
@@ -125,9 +125,9 @@ static struct past_value past_of(const struct tree_entry *e)
                      : (struct past_value){.state = PAST_ABSENT};
 }
 
-/* Keeps the secret that the version replaces. If that is a put which the hosts have not used, it
- * keeps the last version's value instead. It adds an entry even if no value is known, or a
- * rollback would take the unwanted put from the store's history. */
+/* Keeps the replaced secret. If it is a put which the hosts have not used, it keeps the last
+ * version's value instead. It adds an entry even if no value is known, or a rollback would take
+ * the unwanted put from the store's history. */
 static void note_secret(struct changeset *c, struct key_change k, const struct tree_entry *recorded)
 {
     const bool is_own =

@@ -83,8 +83,8 @@ static void restore_put(struct changeset *c, const struct version_record *v, str
     }
 }
 
-/* Drops the puts of each key that the version v has changed. A later version has kept these
- * puts, so they came after v, and the target never had them. */
+/* Drops the puts of each key changed by the version v. A later version has kept these puts, so
+ * they came after v, and the target never had them. */
 static void drop_later_puts(struct changeset *c, const struct version_record *v)
 {
     const struct tree *target = &way_back_target(c)->values;
@@ -126,7 +126,7 @@ int puts_restore(struct changeset *c)
 /* ---- which keys get it ---- */
 
 /* Returns whether the key is still as the undone versions have left it, so the rollback may
- * write it. A version also counts as the writer of a put that it has copied into the site. */
+ * write it. A version also counts as the writer of a put after copying it into the site. */
 static bool is_left_by_undone(const struct changeset *c, struct key_change k)
 {
     const struct tree_entry *last = tree_find(&c->store->last.values, k.key);

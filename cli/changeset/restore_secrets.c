@@ -56,7 +56,7 @@ static bool later_version_may_read(const struct changeset *c, struct bytes key)
 }
 
 /* Returns whether the secret in the store comes from the undone versions, and not from a put. If
- * a version has only adopted a put, the answer is yes if a kept entry tells what came before. */
+ * a version has only adopted a put, the answer is yes if a kept entry has the earlier value. */
 static bool is_of_versions(const struct changeset *c, struct bytes key)
 {
     const struct tree_entry *now = snapshot_value(c->store, key);
@@ -69,8 +69,8 @@ static bool is_of_versions(const struct changeset *c, struct bytes key)
     if (recorded == NULL || now->revision != recorded->revision) {
         return way_back_undoes(c, writer);
     }
-    /* A version after the undone one has written the secret again. So there is something to undo
-     * only if its value differs from the target's. */
+    /* A version after the undone version has written the secret again. So there is something to
+     * undo only if its value differs from the target's. */
     if (writer != NULL && writer->number > c->back.undone->number) {
         return !version_secrets_equal(tree_find(&c->back.secrets, key), recorded);
     }
@@ -81,7 +81,7 @@ static bool is_of_versions(const struct changeset *c, struct bytes key)
 }
 
 /* Returns whether the rollback restores this secret. In a signed site it does so after a put
- * too, since the hosts have ignored that put. */
+ * too, since the hosts have ignored the put. */
 static bool is_restored(const struct changeset *c, struct bytes key)
 {
     if (c->options->keeps_secrets || site_find_given(&c->site, key) != NULL) {
@@ -155,7 +155,7 @@ static struct past_value find_secret(const struct changeset *c, struct bytes key
         return (struct past_value){.state = PAST_ABSENT};
     }
     /* The history lacks the secret. But the undone versions may have changed it back, so the
-     * current value may be the right one. */
+     * current value may be the right value. */
     if (now != NULL && secret_digest_matches(recorded->value, now->value)) {
         past = (struct past_value){PAST_FOUND, now->value};
     }

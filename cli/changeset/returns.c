@@ -133,8 +133,8 @@ static bool repeats_all_changes(struct changeset *c, const struct version_record
     return undone.n > 0 && undone.n_repeated == undone.n;
 }
 
-/* Returns the version that was live before this rollback, or NULL if this is no rollback or that
- * version is gone. */
+/* Returns the live version before this rollback, or NULL if this is no rollback or the store has
+ * dropped the version. */
 static const struct version_record *left_by(
     const struct changeset *c, const struct version_record *rollback)
 {

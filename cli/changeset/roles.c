@@ -3,8 +3,8 @@
 #include "scope.h"
 #include "stages.h"
 
-/* The permissions that a group lacks, and those that it no longer needs. Both are sets of the
- * form {KEY: true}. */
+/* The missing permissions of a group, and its surplus permissions. Both are sets of the form
+ * {KEY: true}. */
 struct gap {
     json_t *missing, *surplus;
 };
@@ -39,7 +39,7 @@ static json_t *needed_by(const struct site_group *g)
 }
 
 /* Returns whether the permission covers a single key or a whole prefix. Root may have granted
- * any other range by hand, and an apply leaves that alone. */
+ * any other range by hand, and an apply leaves such a range alone. */
 static bool is_key_or_prefix(const struct permission *p)
 {
     _cleanup_strbuf_ struct strbuf end = {0};

@@ -149,7 +149,7 @@ static const struct version_record *find_former(const struct changeset *c, struc
     return NULL;
 }
 
-/* Adds a stop if --secrets has a value that an earlier version had. Secrets are not in git, so a
+/* Adds a stop if --secrets has the value of an earlier version. Secrets are not in git, so a
  * current checkout may come with an old copy of them. */
 static void find_stale_copy(struct changeset *c, struct key_change k)
 {

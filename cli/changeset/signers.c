@@ -151,8 +151,8 @@ static int check_removed_keys(struct changeset *c, const struct pin *now)
         strbuf_cstr(&names), word);
 }
 
-/* Finds the keys that may sign this version: those of the directory that the hosts know. After a
- * restore, the hosts may know more than the history does, so any key is allowed. */
+/* Finds the keys that may sign this version: the directory's keys, as far as the hosts know
+ * them. After a restore, the hosts may know more than the history does, so any key is allowed. */
 static int choose_keys(struct changeset *c, const struct pin *now)
 {
     const bool replaces_keys = c->options->overwrites || asks_no_host(c->options);
@@ -177,7 +177,7 @@ static int choose_keys(struct changeset *c, const struct pin *now)
     return 0;
 }
 
-/* Warns if a key has a new name. A user may write "revoked" before a key to remove it, but that
+/* Warns if a key has a new name. A user may write "revoked" before a key to remove it, but this
  * word only becomes its name. */
 static void warn_of_new_names(struct changeset *c)
 {

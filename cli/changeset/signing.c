@@ -45,8 +45,8 @@ static void derive(struct changeset *c)
 
 /* ---- lists ---- */
 
-/* Returns whether the group exists. A deployer cannot make a group, so a secret must not add
- * one. A group of the verified version counts too, or the store could drop a signed secret by
+/* Returns whether the group exists. A deployer cannot make a group, so a secret must not add a
+ * group. A group of the verified version counts too, or the store could drop a signed secret by
  * hiding its group. */
 static bool is_known_group(const struct changeset *c, const char *name)
 {
@@ -56,8 +56,8 @@ static bool is_known_group(const struct changeset *c, const char *name)
         (base != NULL && site_find_group(base, name) != NULL);
 }
 
-/* Adds each group that has signed secrets and no files to the site, since the digests of its
- * secrets need a bundle. */
+/* Adds each group with signed secrets and no files to the site, since the digests of its secrets
+ * need a bundle. */
 static int add_groups_of_secrets(struct changeset *c)
 {
     const struct tree *secrets = &c->site.secrets.values;
@@ -164,8 +164,8 @@ static bool has_unverified_parts(const struct changeset *c)
 }
 
 /* Chooses the secret prefixes that hide values in the signer's diff. The store could forge a
- * value and mark it as secret. So its marks hide nothing from a person who is asked, and count
- * only in output that may reach a log. */
+ * value and mark it as secret. So its marks hide nothing from a person at the terminal, and
+ * count only in output that may reach a log. */
 static void choose_marks(struct changeset *c, struct strbuf *ret)
 {
     const struct site *site = c->signing.verified != NULL ? c->signing.verified : &c->site;

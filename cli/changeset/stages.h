@@ -1,8 +1,8 @@
-/* The stages that changeset.c runs in order, and the helpers that they share. A stage cannot
- * read the store, so it has two functions. `…_need` adds the missing reads to c->needs, and is
- * called until it adds nothing. The second function then decides. It returns 0, or -EINVAL or a
- * positive code with the cause in c->refusal. For example, values_need asks for each key of the
- * old and the new site, and values_compare then finds the writes. */
+/* The stages of changeset.c, and their shared helpers. A stage cannot read the store, so it has
+ * two functions. `…_need` adds the missing reads to c->needs, and is called until it adds
+ * nothing. The second function then decides. It returns 0, or -EINVAL or a positive code with
+ * the cause in c->refusal. For example, values_need asks for each key of the old and the new
+ * site, and values_compare then finds the writes. */
 #ifndef DECREE_CLI_STAGES_H
 #define DECREE_CLI_STAGES_H
 
@@ -60,12 +60,11 @@ static inline const struct site *way_back_target(const struct changeset *c)
 
 /* Returns whether --only keeps any later version. */
 bool way_back_is_partial(const struct changeset *c);
-/* Returns the version that has written this value of the store. Returns NULL for a put, or if
- * `now` is NULL. */
+/* Returns the writer of this value of the store. Returns NULL for a put, or if `now` is NULL. */
 const struct version_record *way_back_writer(
     const struct changeset *c, const struct tree_entry *now);
 bool way_back_undoes(const struct changeset *c, const struct version_record *v);
-/* Rejects a rollback with --only, for the cause that `refusal` has, and adds advice. Returns
+/* Rejects a rollback with --only, for the cause in `refusal`, and adds advice. Returns
  * CHANGESET_REFUSED. */
 int way_back_refuse_merge(struct changeset *c);
 /* Rejects a rollback with --only, since a later version has changed this secret again. Returns
@@ -121,21 +120,21 @@ struct states;
 void replaced_need(struct changeset *c, struct bytes key);
 /* After the decision on this key: adds its present value to `replaced`, if a rollback needs it. */
 void replaced_note(struct changeset *c, const struct states *s, bool is_written);
-/* The remaining functions serve a rollback. This one returns the oldest undone version that has
+/* The remaining functions serve a rollback. The first returns the oldest undone version that has
  * written the key and has kept its previous value, or NULL. */
 const struct version_record *replaced_first_writer(const struct changeset *c, struct bytes key);
 /* Returns whether the last undone write of this key has deleted a value of the site. */
 bool replaced_is_deleted(const struct changeset *c, struct bytes key);
 /* Returns the undone version that has kept the key's value from the end of the target, or NULL. */
 const struct version_record *replaced_source(const struct changeset *c, struct bytes key);
-/* Returns the value that the key had at the end of the target. PAST_UNREAD means that no version
- * has kept it. PAST_GONE means that only the store's history may have the target's secret. */
+/* Returns the value of the key at the end of the target. PAST_UNREAD means that no version has
+ * kept it. PAST_GONE means that only the store's history may have the target's secret. */
 struct past_value replaced_find(const struct changeset *c, struct bytes key);
 
 /* ---- restore_puts.c ---- */
 
 void puts_need(struct changeset *c);
-/* Finds the puts that the target had, and that the rollback restores. Fills `back.puts`. */
+/* Finds the target's puts for the rollback to restore. Fills `back.puts`. */
 int puts_restore(struct changeset *c);
 /* Decides whether a rollback may write this key, whether it is in conflict, and whether it gets
  * a kept put. */
@@ -217,8 +216,8 @@ int etcd_limits_check(struct changeset *c);
 
 /* ---- old_agents.c ---- */
 
-/* Rejects an apply while a concerned host runs an agent that is too old for this command. A
- * rollback only gets a warning. */
+/* Rejects an apply while a concerned host runs an agent too old for this command. A rollback
+ * only gets a warning. */
 int old_agents_check(struct changeset *c);
 
 #endif

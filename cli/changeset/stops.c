@@ -1,4 +1,4 @@
-/* A yes at a terminal does what the flag would do, but only for the shown causes. A leak of a
+/* A yes at a terminal has the effect of the flag, but only for the shown causes. A leak of a
  * secret has no question: one line in the site prevents it, and nothing can undo it. */
 #include "stages.h"
 
@@ -62,7 +62,7 @@ enum stop_effect stop_effect(const struct changeset *c, const struct stop *s)
     if (is_chosen_by_flag(c, s->kind)) {
         return EFFECT_NONE;
     }
-    /* A fault that the live version has too must not block an urgent fix, and no cause blocks a
+    /* A fault shared with the live version must not block an urgent fix, and no cause blocks a
      * rollback. */
     if (s->is_old || !c->policy.reads_directory || is_allowed_by_site(c, s->kind)) {
         return EFFECT_NAMED;

@@ -29,7 +29,7 @@ extern const char *const stop_kind_names[STOP_KINDS];
 /* Both texts are single lines without a full stop, and may have any bytes of the user. */
 struct stop {
     enum stop_kind kind;
-    const char *cause;  /* what is wrong, and where */
+    const char *cause;  /* the fault, and its place */
     const char *remedy; /* the harmless way first, and then the way to go on */
     bool is_old; /* the live version has this fault too, and the new version keeps it as is */
 };
@@ -43,11 +43,11 @@ enum stop_effect {
 
 /* Adds a cause, with copies of its texts. */
 void stops_add(struct changeset *c, struct stop s);
-/* Adds a hazard that hosts have reported. `hosts` has their names, for the message. */
+/* Adds a hazard reported by hosts. `hosts` has their names, for the message. */
 void stops_add_hazard(struct changeset *c, const struct hazard *h, const char *hosts);
 
-/* Returns what this cause does. --overwrite lifts a stale checkout and an old secret. An old
- * fault, a cause that site.conf allows, and any cause in a rollback are only named. A cause with
+/* Returns the effect of this cause. --overwrite lifts a stale checkout and an old secret. An old
+ * fault, a cause allowed by site.conf, and any cause in a rollback are only named. A cause with
  * a question is asked about if a person is there and the command writes. All else stops the
  * apply. */
 enum stop_effect stop_effect(const struct changeset *c, const struct stop *s);

@@ -1,6 +1,6 @@
 /* Completes the wanted site. An apply keeps the services that have left its directory. A
- * rollback has its site from way_back.c, and must heed the secret prefixes that were added after
- * its target. */
+ * rollback has its site from way_back.c, and must heed the secret prefixes added after its
+ * target. */
 #include "stages.h"
 
 static int check_faults(struct changeset *c, const char *remedy)
@@ -15,7 +15,7 @@ static int check_faults(struct changeset *c, const char *remedy)
 /* ---- an apply ---- */
 
 /* Older commands name a kept service only in the stored diff of the version. Returns the key of
- * that diff if such a command has written the current version, and else NULL. */
+ * this diff if such a command has written the current version, and else NULL. */
 static char *key_of_old_diff(const struct changeset *c)
 {
     const struct version_record *head = c->store->head;

@@ -68,7 +68,7 @@ static struct sealed read_sealed(const struct changeset *c, const struct site *v
 
 /* Returns the secrets of this version that the new version may keep. These include the site's
  * own values under a secret prefix, since they stay when they leave the directory. Only the
- * prefixes of the two sites count, and not those in the store. */
+ * prefixes of the two sites count, and not the prefixes in the store. */
 static struct sealed secrets_of(const struct changeset *c, const struct site *version)
 {
     struct sealed sealed = read_sealed(c, version);
@@ -105,8 +105,8 @@ static bool has_sealed_secrets(const struct changeset *c, const struct site *ver
     return true;
 }
 
-/* Finds the newest version that a present signer has signed, checks its files against the
- * statement, and sets `verified`. Returns its record, or NULL. */
+/* Finds the newest version signed by a present signer, checks its files against the statement,
+ * and sets `verified`. Returns its record, or NULL. */
 static const struct version_record *find_verified(struct changeset *c, struct statement *ret)
 {
     struct signing *s = &c->signing;

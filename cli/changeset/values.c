@@ -30,7 +30,7 @@ static void add_write(struct changeset *c, struct key_change k)
 }
 
 /* Returns whether the hosts ignore puts of this key, so that the new version may overwrite them.
- * The last version counts even if its signer leaves now. If the store has forged that version,
+ * The last version counts even if its signer leaves now. If the store has forged the version,
  * the directory only wins more often. */
 static bool was_signed(const struct changeset *c, struct bytes key)
 {
@@ -44,7 +44,7 @@ static bool was_signed(const struct changeset *c, struct bytes key)
 }
 
 /* Returns whether --secrets has the same value as last time. If the store differs, somebody has
- * renewed the secret, such as a certificate, and --overwrite must not bring the expired one
+ * renewed the secret, such as a certificate, and --overwrite must not bring the expired value
  * back. */
 static bool is_renewed_secret(const struct changeset *c, struct states s)
 {
@@ -146,7 +146,7 @@ static struct states states_of(struct changeset *c, struct bytes key)
 }
 
 /* Returns whether this write may put an older value in the place of a secret. In a rollback,
- * that includes a secret that was deleted, or that has given way to a default. */
+ * this includes a deleted secret, or a secret replaced by a default. */
 static bool may_be_older_secret(const struct changeset *c, struct key_change k)
 {
     if (k.after == NULL || !is_secret(c, k.key)) {

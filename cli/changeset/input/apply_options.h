@@ -14,15 +14,15 @@ enum apply_kind { APPLY_WRITES, APPLY_REVERTS, APPLY_RESTARTS };
 struct apply_options {
     enum apply_kind kind;
     const char *directory; /* the directory of the site, in an apply */
-    const char *target;    /* the version that the user has named for a rollback */
+    const char *target;    /* the version named by the user for a rollback */
     bool undoes_alone;     /* --only: `target` is the version to undo */
     /* A rollback to the current version, which makes the hosts accept a restored store. */
     bool accepts_store;
-    /* The automatic rollback runs only while this version is the current one. */
+    /* The automatic rollback runs only while this version is the current version. */
     int64_t own_version;
     const char *restarted, *group; /* the service to restart, and the group of its hosts */
 
-    /* These flags decide what the version contains. */
+    /* These flags decide the contents of the version. */
     const char *message, *secrets_path;
     const char *restored_signers; /* the names from --restore-signer, with commas */
     struct texts pruned_services; /* as GROUP/NAME; a person has agreed to remove them */
@@ -44,7 +44,7 @@ struct apply_options {
     uint64_t timeout_ms;
     bool reverts_on_refusal;
 
-    /* These flags decide what is printed. */
+    /* These flags decide the output. */
     const char *diff_host;
     bool shows_secrets;
 };

@@ -1,7 +1,7 @@
 /* A decision may need more of the store than the snapshot has, but it cannot read by itself. So
- * it lists the reads that it lacks here, and cli/snapshot/snapshot_fetch.h adds them to the
- * snapshot. For example, the comparison calls need_value for /web/port. needs_are_met is then
- * false, so changeset_decide returns, and the command reads all such keys together. */
+ * it lists its missing reads here, and cli/snapshot/snapshot_fetch.h adds them to the snapshot.
+ * For example, the comparison calls need_value for /web/port. needs_are_met is then false, so
+ * changeset_decide returns, and the command reads all such keys together. */
 #ifndef DECREE_CLI_NEEDS_H
 #define DECREE_CLI_NEEDS_H
 
@@ -14,8 +14,8 @@ struct version_need {
 
 /* All owned. Begin with {0}. The trees have only keys, and are unsorted. */
 struct needs {
-    struct tree values; /* the keys to read; if the store denies one, the fetch fails */
-    /* The keys to read; if the store denies one, the snapshot records that. */
+    struct tree values; /* the keys to read; if the store denies any, the fetch fails */
+    /* The keys to read; if the store denies any, the snapshot records the denial. */
     struct tree optional_values;
     struct tree past_values; /* the keys to read at the revision of their entries */
     /* The keys and prefixes for which to find out whether the user may read them. */

@@ -1,7 +1,7 @@
-/* An apply, a plan, a rollback and a restart share their code, and this table is all that tells
- * them apart. Code asks for a rule, and never which command runs. The column "forced" is
- * `rollback --write-first`, and "only" is `rollback --only`. For example, a freeze stops an
- * apply and no rollback, since heeds_freeze is 1 only for an apply and a plan. */
+/* An apply, a plan, a rollback and a restart share their code, and this table alone tells them
+ * apart. Code asks for a rule, and never which command runs. The column "forced" is `rollback
+ * --write-first`, and "only" is `rollback --only`. For example, a freeze stops an apply and no
+ * rollback, since heeds_freeze is 1 only for an apply and a plan. */
 #ifndef DECREE_CLI_POLICY_H
 #define DECREE_CLI_POLICY_H
 

@@ -1,10 +1,10 @@
 /* The change set decides what an apply changes, and calls no store. Its input is the site, the
- * user's flags (apply_options.h), the kind of command (policy.h), and this snapshot: the store as
- * the command has read it. cli/snapshot/ fills it. The first part is always there. The second part
- * grows whenever a decision names keys that it lacks (needs.h).
+ * user's flags (apply_options.h), the kind of command (policy.h), and this snapshot: the store
+ * as the command has read it. cli/snapshot/ fills it. The first part is always there. The second
+ * part grows whenever a decision names keys that it lacks (needs.h).
  *
  * For example, the list of versions is always there, while the value of /web/port is there only
- * after need_value has asked for it. To ask for a value that was never read fails an assertion. */
+ * after need_value has asked for it. To ask for an unread value fails an assertion. */
 #ifndef DECREE_CLI_SNAPSHOT_H
 #define DECREE_CLI_SNAPSHOT_H
 
@@ -35,7 +35,7 @@ struct group_state {
 struct membership {
     const char *host;
     struct texts groups;
-    /* These also include the groups that wait for `decree pin` on the host. */
+    /* These also include the groups waiting for `decree pin` on the host. */
     struct texts stored_groups;
 };
 
@@ -44,7 +44,7 @@ enum version_fact {
     VERSION_REPLACED,
     VERSION_ORDER,   /* whether its commit is newer than the user's checkout */
     VERSION_PULLED,  /* whether the user's checkout has its commit */
-    VERSION_SIGNERS, /* whether the user's checkout has changed the signers since that commit */
+    VERSION_SIGNERS, /* whether the user's checkout has changed the signers since its commit */
     VERSION_FACTS
 };
 
@@ -52,7 +52,7 @@ struct kept_version {
     bool knows[VERSION_FACTS];
     struct tree files;
     struct err problem; /* why the files cannot be read */
-    /* The values that it has replaced, sorted; a value is empty if no member has decrypted it. */
+    /* Its replaced values, sorted; a value is empty if no member has decrypted it. */
     struct tree replaced;
     bool is_newer_than_checkout;
     bool is_missing_from_checkout;
@@ -62,17 +62,17 @@ struct kept_version {
 /* The answers to the needs for keys. Each tree is sorted. */
 struct snapshot_keys {
     struct tree values;       /* the keys that were read and exist, with their values */
-    struct tree read, denied; /* the keys that were read, and those that were denied; no values */
+    struct tree read, denied; /* the read keys, and the denied keys; no values */
     struct tree past;         /* values at earlier revisions; see snapshot_past_value */
     struct tree permissions;  /* is_skipped: the user may not read the key */
 };
 
-/* The facts about hosts that are behind the store, or ahead of it. */
+/* The facts about hosts behind the store, or ahead of it. */
 struct snapshot_reach {
     struct texts failed;       /* these hosts still have the files of an earlier version */
-    struct texts unpinned;     /* these hosts have new groups that wait for `decree pin` */
+    struct texts unpinned;     /* these hosts have new groups waiting for `decree pin` */
     struct site_serial serial; /* the highest serial in the store */
-    int64_t held_serial;       /* the highest serial on the hosts that are ahead of the store */
+    int64_t held_serial;       /* the highest serial on the hosts ahead of the store */
     bool has_gone_back;        /* some group is outdated */
 };
 
@@ -89,7 +89,7 @@ struct snapshot {
     struct kept_version *kept;         /* one for each of `versions` */
     const struct version_record *head; /* the current version; all zero before the first version */
     struct site last;                  /* the site of the current version */
-    struct versions unwritten;         /* the applies that have written nothing, the newest first */
+    struct versions unwritten;         /* the applies without a write, the newest first */
 
     struct group_state *groups; /* sorted by name, as are the hosts */
     size_t n_groups;
@@ -145,10 +145,10 @@ struct past_value {
 struct past_value snapshot_past_value(const struct snapshot *s, struct bytes key, int64_t revision);
 /* Returns whether the user may read the key. need_permission must have asked for it. */
 bool snapshot_may_read(const struct snapshot *s, const char *key);
-/* Returns what has been fetched about a version. `record` must be one of s->versions. */
+/* Returns the fetched facts about a version. `record` must be one of s->versions. */
 const struct kept_version *snapshot_version(
     const struct snapshot *s, const struct version_record *record);
-/* Parses the files of a version into *ret. Returns 0, or an error that names the version. */
+/* Parses the files of a version into *ret. Returns 0, or an error with the version's number. */
 int snapshot_load_site(const struct snapshot *s, const struct version_record *record,
     struct site *ret, struct err *reterr);
 
@@ -157,16 +157,16 @@ int snapshot_load_site(const struct snapshot *s, const struct version_record *re
 /* Takes the log of versions, their outcomes, the groups of the hosts, the secret prefixes and
  * the freeze from `keys`. `listed` must be complete. */
 void snapshot_take_site_keys(struct snapshot *s, const struct tree *keys);
-/* Adds the keys that must be read for `group_values` to *ret, and sorts it. */
+/* Adds the keys to read for `group_values` to *ret, and sorts it. */
 void snapshot_choose_group_keys(const struct snapshot *s, struct tree *ret);
 /* Completes the groups, and settles the outcome of the current version. Call it once
- * `group_values` and `fleet` are complete. `roles` lists the groups that have a role, or is NULL
- * if the user may not list them. */
+ * `group_values` and `fleet` are complete. `roles` lists the groups with a role, or is NULL if
+ * the user may not list them. */
 void snapshot_take_groups(struct snapshot *s, const struct texts *roles);
-/* Adds the value that a key had at a revision. The caller sorts `keys.past` afterwards. */
+/* Adds the value of a key at a revision. The caller sorts `keys.past` afterwards. */
 void snapshot_add_past_value(
     struct snapshot *s, struct bytes key, int64_t revision, struct past_value past);
-/* Adds a host, such as one that has joined during the apply. */
+/* Adds a host, such as a newcomer during the apply. */
 void snapshot_add_host(struct snapshot *s, const char *name, struct texts groups);
 
 #endif

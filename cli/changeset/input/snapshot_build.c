@@ -171,7 +171,7 @@ static void settle_head(struct snapshot *s)
 }
 
 /* A pinned host ignores a further group until `decree pin`, so the apply must not wait for it in
- * that group. This compares the groups itself, since the host may not have reported the new
+ * the new group. This compares the groups itself, since the host may not have reported the new
  * group yet. */
 static void heed_pin(struct snapshot *s, const struct host_head *host)
 {
@@ -209,7 +209,7 @@ static void take_marks(struct snapshot *s, struct group_state *g)
 }
 
 /* Returns whether the host holds a newer site than the store. Its record counts only if the host
- * has read the last version of one of its groups, since that version may have released it. */
+ * has read the last version of one of its groups, since this version may have released it. */
 static bool is_ahead(const struct snapshot *s, const struct host_head *host, struct texts groups)
 {
     for (size_t i = 0; i < groups.n && host->held_serial != 0; i++) {

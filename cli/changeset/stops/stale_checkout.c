@@ -24,8 +24,8 @@ static bool heeds_checkout(const struct changeset *c)
 }
 
 /* Returns the newest version whose commit the checkout has, or that is not yet compared with it.
- * If the checkout lacks all kept versions, the oldest one is the base. If that is version 1, the
- * base is the empty site. */
+ * If the checkout lacks all kept versions, the oldest version is the base. If it is version 1,
+ * the base is the empty site. */
 static const struct version_record *find_base(const struct changeset *c)
 {
     const struct versions *all = &c->store->versions;
@@ -72,8 +72,8 @@ static bool is_undone(struct three_trees t, struct bytes key)
     const struct tree_entry *wanted = tree_find(t.wanted, key);
     const char *path = (const char *)key.data;
 
-    /* Skip the lists that the command adds, and the files of values, whose keys are compared one
-     * by one. */
+    /* Skip the command's own lists. Skip the files of values too, since their keys are compared
+     * separately. */
     if (path[0] != '/' && (site_is_own_file(path) || site_is_values_file(path))) {
         return false;
     }
