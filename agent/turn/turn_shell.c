@@ -201,6 +201,18 @@ static void add_failure(struct turn_shell *t, struct call_answer *a, struct strb
     }
 }
 
+/* A rollback tests only the services that it restores. If an unchanged service has failed the turn,
+ * nothing shows that it has recovered. */
+static bool works_again(const struct turn_shell *t)
+{
+    const char *failed = t->failure.service;
+
+    if (t->failure.has_aftermath || t->is_stopping) {
+        return false;
+    }
+    return failed == NULL || tryouts_find(&t->tryouts, failed) != NULL;
+}
+
 static void answer(struct turn_shell *t)
 {
     const struct participant *m = &t->machine;
@@ -215,7 +227,7 @@ static void answer(struct turn_shell *t)
         .reason.cause = m->cause,
         .setups = {(char *const *)begun->items, t->now.is_read ? begun->n : 0},
         .recovered = t->now.recovered,
-        .works_again = !t->failure.has_aftermath && !t->is_stopping,
+        .works_again = works_again(t),
         .stays_down = t->failure.has_aftermath};
 
     tryouts_list_undrained(&t->tryouts, &memory, &a.undrained);

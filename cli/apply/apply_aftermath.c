@@ -12,7 +12,7 @@ enum aftermath {
     AFTERMATH_WORKS,
     AFTERMATH_FAILED_BEFORE, /* it was failing before the apply, so its rollback proves nothing */
     AFTERMATH_DOWN,
-    AFTERMATH_UNKNOWN, /* it has not answered since its rollback began */
+    AFTERMATH_UNKNOWN, /* It has not answered, or has not tested the failed service again. */
     AFTERMATHS
 };
 
@@ -48,8 +48,8 @@ static void describe(struct apply *a, enum aftermath aftermath, const struct exp
             "They are rolled back, but were failing before."},
         [AFTERMATH_DOWN] = {"It is rolled back, but STILL FAILS.",
             "They are rolled back, but STILL FAIL."},
-        [AFTERMATH_UNKNOWN] = {"It has not confirmed its rollback.",
-            "They have not confirmed their rollback."},
+        [AFTERMATH_UNKNOWN] = {"It has not confirmed that it works again.",
+            "They have not confirmed that they work again."},
     };
     const bool is_plural = json_array_size(x->names) > 1;
     _cleanup_free_ char *hosts = names_brief(x->names);

@@ -21,6 +21,7 @@ static struct plan_question running_question(const struct apply *a)
 {
     return (struct plan_question){.number = a->plan.number,
         .running = {.version = apply_number(a), .author = a->record.author},
+        .secret_roles = a->proposal.secret_roles,
         .is_revert = a->policy.is_lenient};
 }
 
@@ -149,7 +150,7 @@ int apply_calls_withdraw(struct apply_calls *c, struct host_list hosts, bool *re
 int apply_calls_begin(struct apply_calls *c)
 {
     struct apply *a = c->a;
-    const struct plan_question question = running_question(a);
+    struct plan_question question;
     struct read_list reads = {0};
     int r;
 
@@ -159,9 +160,14 @@ int apply_calls_begin(struct apply_calls *c)
     if (a->plan.number != 0) {
         return 0;
     }
+    r = apply_propose_values(a);
+    if (r != 0) {
+        return r;
+    }
+    question = running_question(a);
     c->is_running = true;
     r = open_plan_begin(&a->plan,
-        (struct plan_contents){&question, &a->change.writes, &a->proposal.bundles}, PLAN_WAIT_MS,
+        (struct plan_contents){&question, &a->proposal.values, &a->proposal.bundles}, PLAN_WAIT_MS,
         &a->error);
     if (r != 0) {
         return r;

@@ -3,6 +3,7 @@
 
 #include "escape.h"
 #include "host_files.h"
+#include "v3.h"
 
 #define NEW_SECRET "(new secret)"
 
@@ -47,6 +48,7 @@ struct site_preview *site_preview_new(const struct preview_input *input)
     *p = (struct site_preview){.before.hides_time = true, .after.hides_time = true};
     offline_borrow(&p->after, input->after, input->marks, input->roster);
     offline_borrow(&p->before, input->before, strbuf_bytes(&p->after.site.marks), input->roster);
+    p->before.has_secrets = p->after.has_secrets = true;
     add_stored(&p->before, input->stored, &nothing);
     add_stored(&p->after, input->stored, input->writes);
     add_stand_ins(&p->before, &input->after->secrets.values, SECRET_MASK);
@@ -91,6 +93,24 @@ static bool has_failed(const struct host_files *files, struct host_file v)
     return v.s != NULL && tree_find(&files->failed, bytes_str(v.s->name)) != NULL;
 }
 
+/* Whether the service reads something that only a host knows, such as its facts or the catalog. */
+static bool reads_unknowns(const struct offline *site, const struct service *s)
+{
+    _cleanup_free_ char *name = xasprintf("%s/%s", s->group, s->name);
+    const json_t *services;
+    const char *unused;
+
+    json_object_foreach(site->unknown, unused, services)
+    {
+        v3_for_each (service, services) {
+            if (strcmp(json_string_value(service), name) == 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static void describe_mode(struct host_file old, struct host_file new, struct strbuf *out)
 {
     const mode_t unset = (mode_t)-1, mode = new.f->attrs.mode;
@@ -128,6 +148,7 @@ struct file_preview host_preview_file(const struct host_preview *h, const char *
     }
     describe_mode(old, new, &ret.remark);
     host_file_hunks(old, new, &ret.hunks);
+    ret.has_stand_ins = reads_unknowns(h->after.site, new.s);
     return ret;
 }
 

@@ -30,6 +30,7 @@ struct file_preview {
     struct strbuf remark;     /* what follows the path, such as " -> ../blog"; owned */
     struct strbuf hunks;      /* as from `diff -u`; owned. Empty if the command cannot tell */
     bool has_uncounted_lines; /* it is removed, or is a link */
+    bool has_stand_ins;       /* the hunks may have made-up values, as for the facts of the host */
 };
 
 struct file_preview host_preview_file(const struct host_preview *h, const char *dest);

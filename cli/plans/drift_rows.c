@@ -8,7 +8,7 @@
 
 enum {
     ROWS_MAX = 500,     /* more than a person reads */
-    EXTRA_ROWS_MAX = 3, /* of a service; more become a single row */
+    EXTRA_ROWS_MAX = 3, /* of the same hosts; more become a single row */
 };
 
 static char *shown(const char *text)
@@ -28,54 +28,18 @@ static void add_unit_rows(struct name_map *rows, const char *host, const struct 
     }
 }
 
-static size_t count_extra(const struct plan_line *line)
+void drift_rows_add(struct drift_rows *all, const char *host, const struct plan_line *line)
 {
-    size_t n = 0;
-
-    for (size_t i = 0; i < line->n_drift; i++) {
-        n += line->drift[i].kind == DRIFT_EXTRA;
-    }
-    return n;
-}
-
-/* A package may have dozens of files in a tree of the site, and the apply leaves them alone. */
-static void add_all_extra(
-    struct name_map *rows, const char *host, const struct plan_line *line, size_t n)
-{
-    _cleanup_free_ char *directory = NULL, *row = NULL;
-
-    for (const struct plan_drift *d = line->drift; d < line->drift + line->n_drift; d++) {
-        _cleanup_free_ char *path = d->kind == DRIFT_EXTRA ? shown(d->path) : NULL;
-        size_t common = 0;
-
-        if (path == NULL) {
-            continue;
-        }
-        directory = directory != NULL ? directory : xstrdup(path);
-        for (size_t i = 0; directory[i] != '\0' && directory[i] == path[i]; i++) {
-            common = path[i] == '/' ? i + 1 : common;
-        }
-        directory[common] = '\0';
-    }
-    row = xasprintf(
-        "%-8s %zu other files in %s stay as they are", drift_kind_names[DRIFT_EXTRA], n, directory);
-    name_map_add(rows, row, host);
-}
-
-void drift_rows_add(struct name_map *rows, const char *host, const struct plan_line *line)
-{
-    const size_t n_extra = count_extra(line);
+    struct name_map *rows = &all->rows;
 
     add_unit_rows(rows, host, line);
-    if (n_extra > EXTRA_ROWS_MAX) {
-        add_all_extra(rows, host, line, n_extra);
-    }
     for (size_t i = 0; i < line->n_drift; i++) {
         const struct plan_drift *d = &line->drift[i];
         _cleanup_free_ char *path = shown(d->path);
         _cleanup_strbuf_ struct strbuf row = {0};
 
-        if (d->kind == DRIFT_EXTRA && n_extra > EXTRA_ROWS_MAX) {
+        if (d->kind == DRIFT_EXTRA) {
+            name_map_add(&all->extra, path, host);
             continue;
         }
         strbuf_printf(&row, "%-8s %s", drift_kind_names[d->kind], path);
@@ -93,8 +57,58 @@ void drift_rows_add(struct name_map *rows, const char *host, const struct plan_l
     }
 }
 
-void drift_rows_print(const struct name_map *rows, FILE *out)
+/* The caller frees it. */
+static char *common_directory(const struct str_list *paths)
 {
+    char *directory = xstrdup(paths->items[0]);
+
+    for (size_t k = 0; k < paths->n; k++) {
+        size_t common = 0;
+
+        for (size_t i = 0; directory[i] != '\0' && directory[i] == paths->items[k][i]; i++) {
+            common = directory[i] == '/' ? i + 1 : common;
+        }
+        directory[common] = '\0';
+    }
+    return directory;
+}
+
+/* A package may have dozens of files in a tree of the site, and the apply leaves them alone. So the
+ * files that the same hosts have share a row. A leftover of a single host still stands out. */
+static void print_extra(const struct name_map *extra, FILE *out)
+{
+    _cleanup_name_map_ struct name_map paths = {0}; /* by the names of their hosts */
+    const char *word = drift_kind_names[DRIFT_EXTRA];
+
+    for (size_t i = 0; i < extra->keys.n; i++) {
+        _cleanup_free_ char *names = names_shorten(extra->lists[i].items, extra->lists[i].n);
+
+        name_map_add(&paths, names, extra->keys.items[i]);
+    }
+    for (size_t i = 0; i < paths.keys.n && i < ROWS_MAX; i++) {
+        const struct str_list *list = &paths.lists[i];
+        _cleanup_free_ char *directory = common_directory(list);
+
+        if (list->n > EXTRA_ROWS_MAX) {
+            text_printf(out, "%-8s %zu other files in %s stay as they are  on %s\n", word, list->n,
+                directory, paths.keys.items[i]);
+            continue;
+        }
+        for (size_t k = 0; k < list->n; k++) {
+            text_printf(out, "%-8s %s  on %s\n", word, list->items[k], paths.keys.items[i]);
+        }
+    }
+}
+
+void drift_rows_deinit(struct drift_rows *all)
+{
+    name_map_deinit(&all->rows);
+    name_map_deinit(&all->extra);
+}
+
+void drift_rows_print(const struct drift_rows *all, FILE *out)
+{
+    const struct name_map *rows = &all->rows;
     const size_t n = rows->keys.n;
 
     for (size_t i = 0; i < n && i < ROWS_MAX; i++) {
@@ -105,7 +119,8 @@ void drift_rows_print(const struct name_map *rows, FILE *out)
     if (n > ROWS_MAX) {
         text_printf(out, "and %zu more; -o json lists them\n", n - ROWS_MAX);
     }
-    if (n > 0) {
+    print_extra(&all->extra, out);
+    if (n + all->extra.keys.n > 0) {
         (void)fputc('\n', out);
     }
 }

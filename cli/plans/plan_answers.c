@@ -2,12 +2,14 @@
  * result counts against the plan. */
 #include "plan_answers.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 
 #include "drift_rows.h"
 #include "hint.h"
 #include "overview.h"
 #include "scope.h"
+#include "site_keys.h"
 
 enum {
     CELL_WIDTH_MAX = 60, /* a long cell widens all rows */
@@ -317,6 +319,25 @@ void plan_answers_warnings(const struct plan_answers *a, struct strbuf *out)
     }
 }
 
+char *plan_text_without_host(const char *text, const char *host)
+{
+    const size_t len = strlen(host);
+    struct strbuf out = {0};
+
+    for (const char *at = text; *at != '\0';) {
+        const bool begins_word = at == text || !isalnum((unsigned char)at[-1]);
+
+        if (len > 0 && begins_word && strncmp(at, host, len) == 0 &&
+            !isalnum((unsigned char)at[len])) {
+            strbuf_append_str(&out, SITE_HOST_WORD);
+            at += len;
+        } else {
+            strbuf_append_char(&out, *at++);
+        }
+    }
+    return strbuf_take_cstr(&out);
+}
+
 /* ---- the table ---- */
 
 static const char unchanged_name[] = "unchanged";
@@ -457,7 +478,7 @@ static struct name_map merge_hosts(const struct plan_answers *a)
 
 static void print_drift(const struct plan_answers *a, FILE *out)
 {
-    _cleanup_name_map_ struct name_map rows = {0};
+    _cleanup_(drift_rows_deinit) struct drift_rows rows = {0};
 
     for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
         for (size_t i = 0; i < h->answer.n_lines; i++) {
@@ -472,14 +493,34 @@ static bool is_trouble(const struct plan_line *line)
     return !plan_result_agrees(line->result) || (line->is_edit && line->canary.group == NULL);
 }
 
-/* The files and the reloads of a passed plan are in plan_files_view.c. */
+/* The files and the reloads of a passed plan are in plan_files_view.c, and so do not count here. */
+static char *troubles_id(const struct plan_host *h)
+{
+    struct strbuf id = {0};
+
+    for (const struct plan_line *l = h->answer.lines; l < h->answer.lines + h->answer.n_lines;
+         l++) {
+        if (is_trouble(l)) {
+            strbuf_printf(&id, "%s %s\n", l->service, result_of_row(l));
+        }
+        add_note(&id, h->name, "", l);
+    }
+    return strbuf_take_cstr(&id);
+}
+
+/* Hosts with the same troubles and notes share their rows. */
 static void print_troubles(const struct plan_answers *a, FILE *out)
 {
     _cleanup_table_ struct table *t = table_new("HOST|SERVICE|RESULT");
     _cleanup_strbuf_ struct strbuf notes = {0};
-    _cleanup_name_map_ struct name_map merged = merge_hosts(a);
+    _cleanup_name_map_ struct name_map merged = {0};
     size_t n_rows = 0;
 
+    for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
+        _cleanup_free_ char *id = troubles_id(h);
+
+        name_map_add(&merged, id, h->name);
+    }
     for (size_t i = 0; i < merged.keys.n; i++) {
         const struct str_list *hosts = &merged.lists[i];
         const struct plan_host *h = plan_answers_find(a, hosts->items[0]);

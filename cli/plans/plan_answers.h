@@ -65,6 +65,10 @@ json_t *plan_answers_json(const struct plan_answers *a);
 /* Appends each warning once, as a line with its hosts. */
 void plan_answers_warnings(const struct plan_answers *a, struct strbuf *out);
 
+/* A path or a command may have the name of its host. Returns the text with {{.host}} for each whole
+ * word that is this name, so that hosts can be compared. The caller frees it. */
+char *plan_text_without_host(const char *text, const char *host);
+
 enum plan_table {
     PLAN_TABLE_EACH,     /* each host has its own rows */
     PLAN_TABLE_MERGED,   /* hosts with equal rows share them */

@@ -8,7 +8,6 @@
 #include "escape.h"
 #include "fleet_facts.h"
 #include "name_map.h"
-#include "replace.h"
 #include "shell_word.h"
 #include "short_diff.h"
 
@@ -73,13 +72,15 @@ static char *kind_id(const struct plan_host *h)
 {
     _cleanup_free_ char *text = describe_answer(h);
 
-    return text != NULL ? text_replace(text, h->name, SITE_HOST_WORD) : NULL;
+    return text != NULL ? plan_text_without_host(text, h->name) : NULL;
 }
 
 /* Whether all hosts of the kind have this path or command. */
 static bool is_shared(const struct kind *k, const char *text)
 {
-    return k->names->n == 1 || strstr(text, k->first) == NULL;
+    _cleanup_free_ char *general = plan_text_without_host(text, k->first);
+
+    return k->names->n == 1 || strcmp(general, text) == 0;
 }
 
 static void render_samples(struct view *v, struct kind *k)
@@ -113,15 +114,16 @@ static bool is_equal_on_all(const struct kind *k, const char *dest, struct bytes
 
 /* ---- rows ---- */
 
+/* Two services may have the same reload, and the hosts then get its row once. */
 static void add_row(struct view *v, const struct kind *k, const char *text)
 {
-    for (size_t i = 0; i < k->names->n; i++) {
-        const char *name = k->names->items[i];
-        const struct str_list *hosts = name_map_find(v->rows, text);
+    const struct str_list *hosts = name_map_find(v->rows, text);
 
-        if (hosts == NULL || strcmp(hosts->items[hosts->n - 1], name) != 0) {
-            name_map_add(v->rows, text, name);
-        }
+    if (hosts != NULL && str_list_has(hosts, k->first)) {
+        return;
+    }
+    for (size_t i = 0; i < k->names->n; i++) {
+        name_map_add(v->rows, text, k->names->items[i]);
     }
 }
 
@@ -133,9 +135,10 @@ static char *diff_command(const struct view *v, const struct kind *k)
     return xasprintf("decree plan%s --diff %s", v->given->site_word, host);
 }
 
-static void append_lines(
-    struct view *v, const struct kind *k, const char *dest, struct bytes hunks, struct strbuf *row)
+static void append_lines(struct view *v, const struct kind *k, const char *dest,
+    const struct file_preview *file, struct strbuf *row)
 {
+    const struct bytes hunks = strbuf_bytes(&file->hunks);
     _cleanup_free_ char *command = diff_command(v, k);
     const size_t limit = MIN(v->n_lines_left, (size_t)FILE_LINES_MAX);
 
@@ -147,6 +150,9 @@ static void append_lines(
         strbuf_printf(row, "  (as on %s)", k->first);
     }
     v->n_lines_left -= short_diff_append(hunks, limit, command, row);
+    if (file->has_stand_ins) {
+        strbuf_printf(row, "\n    (with stand-ins for the host's own data; see %s)", command);
+    }
 }
 
 /* Adds the file's changed lines to the counts in `found`. */
@@ -166,7 +172,7 @@ static void add_file(
         strbuf_printf(&row, "  (as on %s)", k->first);
     }
     if (v->given->shows_lines && file.hunks.len > 0) {
-        append_lines(v, k, dest, strbuf_bytes(&file.hunks), &row);
+        append_lines(v, k, dest, &file, &row);
     }
     short_diff_count(strbuf_bytes(&file.hunks), found);
     found->is_partial = found->is_partial || file.has_uncounted_lines;
@@ -194,8 +200,8 @@ static void add_rest(
         row = xasprintf(
             "and %" PRId64 " more files; see %s", line->n_files - (int64_t)line->files.n, command);
     } else if (lacks_lines && !found.is_partial && v->given->shows_lines) {
-        row = xasprintf("    in all, +%" PRId64 " -%" PRId64 " lines; see %s", line->n_added,
-            line->n_removed, command);
+        row = xasprintf("    %s in all: +%" PRId64 " -%" PRId64 " lines; see %s", line->service,
+            line->n_added, line->n_removed, command);
     } else {
         return;
     }

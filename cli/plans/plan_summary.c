@@ -4,8 +4,6 @@
 #include <inttypes.h>
 
 #include "name_map.h"
-#include "replace.h"
-#include "site_keys.h"
 
 enum effect { EFFECT_RELOAD, EFFECT_RESTART, EFFECT_START, EFFECT_STOP, EFFECTS };
 static const char *const effect_verbs[EFFECTS] = {"reload", "restart", "start", "stop"};
@@ -68,7 +66,7 @@ static void count_unnamed(struct totals *t, const char *service, int64_t n_files
 static void add_files(struct totals *t, const char *host, const struct plan_line *line)
 {
     for (size_t i = 0; i < line->files.n; i++) {
-        _cleanup_free_ char *path = text_replace(line->files.items[i], host, SITE_HOST_WORD);
+        _cleanup_free_ char *path = plan_text_without_host(line->files.items[i], host);
 
         name_set_add(&t->files, path);
     }

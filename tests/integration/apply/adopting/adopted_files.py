@@ -116,7 +116,7 @@ class Applies(unittest.TestCase):
         self.assertEqual(len(json.loads(self.lab.apply("--dry-run", "-o", "json"))["files"]), 40)
         told = self.lab.apply()
         self.assertEqual([line for line in told.splitlines() if "files/etc-config" in line], ["add      web/files/etc-config/  (30 files)"])
-        self.assertRegex(told, r"web1 +\(4 services\) +unchanged")
+        self.assertIn("1 file changes on 1 of 1 host.", told)
         self.assertIn(f"differs  {self.top}/config/7/x", told)
         self.assertEqual([(self.top / path).read_text() for path in files], list(files))
 

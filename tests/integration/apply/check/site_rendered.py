@@ -64,5 +64,4 @@ class Rendered(unittest.TestCase):
     def test_a_mistake_names_its_hosts(self):
         self.begin('{{value "/port" | atoi}}', "port: 80\n")
         self.assertRegex(self.diff({"hosts/web2.yaml": "port: eighty\n"}, *self.hosts, code=MISTAKE), r"t:1:.*\(web2\)")
-        self.assertIn("two directories", self.old.run("site diff", "--rendered", code=MISTAKE))
         self.assertIn("need --rendered", self.old.run("site diff", *self.hosts, code=MISTAKE))

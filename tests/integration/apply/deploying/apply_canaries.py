@@ -136,7 +136,7 @@ class Canaries(CanaryCase):
         dry = ("apply", str(lab.site), "--dry-run")
         self.assertRegex(lab.run(*dry, code=REFUSED), "cannot test app, since the group web needs new permissions")
         lab.write({"web/templates/app": '{{getv "/db/password"}}'})
-        self.assertRegex(lab.run(*dry, "--yes", "--strict"), "a +app +passed")
+        self.assertRegex(lab.run(*dry, "--yes", "--strict"), "its check passes")
         lab.write({"web/templates/app": "deadly"})
         lab.apply(code=REFUSED)
         self.assertNotIn("/db", lab.root("role", "get", "_group:web"))

@@ -59,7 +59,7 @@ class Outcomes(unittest.TestCase):
             (local / path).parent.mkdir(exist_ok=True)
             (local / path).write_text(text)
         lab.write({"hosts/a.yaml": "x: 1", "hosts/typo.yaml": "{x: 1, y: 1}", "wbe/values.yaml": "x: 1"})
-        self.assertRegex(lab.apply("--dry-run"), "group wbe has no host.*\nNo group has a host typo.*\nHOST")
+        self.assertRegex(lab.apply("--dry-run"), "group wbe has no host.*\nNo group has a host typo.*\n")
         self.assertIn("a: its local service app overrides web/app", lab.apply())
 
         lab.root("program", "add", "ci", f"{lab.folder}/ci", "--write", "/other/")

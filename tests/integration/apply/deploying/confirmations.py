@@ -187,9 +187,9 @@ class Plans(Fleet):
         self.assertNotIn("lb1", told)
         report = json.loads(self.lab.run("plan", str(self.lab.site), "-o", "json", code=REFUSED))
         self.assertFalse(report["plan"]["agreed"])
-        self.assertIn("passed", self.lab.run("plan", str(self.lab.site), "--yes"))
+        self.assertIn("its check passes", self.lab.run("plan", str(self.lab.site), "--yes"))
 
     def test_at_a_terminal_it_asks_for_the_permission(self):
         told, code = self.lab.asking("--dry-run")(b"y\n")
         self.assertEqual(code, 0, told)
-        self.assertIn("passed", told)
+        self.assertIn("its check passes", told)

@@ -253,8 +253,8 @@ class Secrets(EtcdCase):
         lab = self.lab
         pathlib.Path(lab.folder, "secrets").write_text(f"db/password: {NEW}\n")
         process = lab.apply_up_to_gate("--secrets", f"{lab.folder}/secrets")
-        self.assertIn(NEW, self.ask(self.db, "get", f"{PROPOSED}/db/password"))
-        for words in (("/db/password",), (f"{PROPOSED}/db/password",), ("--prefix", PROPOSED), ("--prefix", "_decree/site/groups/db/"),
+        self.assertIn(NEW, self.ask(self.db, "get", "_proposed/_group:db/db/password"))
+        for words in (("/db/password",), ("_proposed/_group:db/db/password",), (f"{PROPOSED}/db/password",), ("--prefix", PROPOSED), ("--prefix", "_decree/site/groups/db/"),
                       ("--prefix", "_decree/plan/secret/diffs/"), ("--prefix", f"{PROPOSED}/_host/d/")):
             self.assertIn("permission denied", self.ask(self.web, "get", *words))
         lab.open_gate()

@@ -77,7 +77,7 @@ class Drift(unittest.TestCase):
         inode = (self.top / "a").stat().st_ino
         told = self.lab.apply("--dry-run", "--diff", "h2")
         self.assertEqual(drift(told), ["differs a h2", "extra old h2", "missing c h2"], told)
-        self.assertRegex(told, r"(?s)-tuned.*-forgotten.*h1 +app +unchanged +- +- +-\n")
+        self.assertRegex(told, r"(?s)-tuned.*-forgotten.*2 files would change on 1 of 2 hosts")
         pathlib.Path(self.lab.folder, "h2/etc").chmod(0o700)
         self.assertNotIn("forgotten", self.lab.apply("--dry-run", "--diff", "h2"))
         self.assertIn("forgotten", self.lab.apply("--dry-run", "--diff", "h2", "--with-secrets"))

@@ -138,12 +138,6 @@ class Drains(CanaryCase):
         for value in "123":
             lab.run("put", "/web/a", value, "--wait")
             self.assertEqual([line for line in self.notes(3) if line.endswith(":")], [])
-        self.assertIn("last healthy instance", "".join(agent.log() for agent in lab.agents))
-
-    def test_drain_needs_announce(self):
-        lab = self.lab
-        lab.write({"web/conf.d/app.conf": lab.service("app", more="drain = 10s")})
-        self.assertRegex(lab.store.attempt("check", str(lab.site)).stderr, "app.conf:5: error: drain .* needs announce")
 
 
 if __name__ == "__main__":

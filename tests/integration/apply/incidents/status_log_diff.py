@@ -49,7 +49,7 @@ class Questions(unittest.TestCase):
         self.ask("jobs", "web.invoices .* failed with 2")
         self.ask("hosts show web2", "web2/app,\\s+/\\S+/web2/site-shop")
         self.ask("log /web/a", r'"four" +"three".*"one"')
-        self.ask("plan", r"RESULT.*\n-v1 three\n\+v1 four\n", fits=False)
+        self.ask("plan", r"On web1, web3:.*\n    -v1 three\n    \+v1 four\n", fits=False)
         self.ask("services", r"app +web +1 of 4 ok")
         self.ask("status app", r"edited on web2; unhealthy on web3.*web3, app: unhealthy", fits=False)
         self.ask(f"render --host web2 {self.file}", "v1 four")
@@ -75,7 +75,7 @@ class Questions(unittest.TestCase):
         for words, titles in ((["hosts"], "HOST STATE VERSION GROUPS RELEASE SERVICES REASON"),
                               (["status"], "ENDPOINT NAME ID API SIZE LEADER TERM INDEX STATE"),
                               (["site", "log"], "VERSION TIME USER OUTCOME COMMIT CHANGES"),
-                              (["plan", self.lab.site], "HOST SERVICE RESULT LINES FILES RELOAD")):
+                              (["plan", self.lab.site], "On web1, web3:")):
             self.assertIn(titles.split(), [line.split() for line in self.lab.store.attempt(*words).stdout.splitlines()], words)
         self.assertNotIn("_group", self.lab.root("log", "/web/a"))
         self.assertEqual(len(self.lab.root("log", "--since", "2999-01-01").splitlines()), 1)

@@ -104,7 +104,7 @@ class Plans(Case):
         self.secrets.write_text("web/token: another-token\n", "ascii")
         self.edit("web/templates/main.tmpl", "set $token", "set $other")
         told = self.lab.apply("--dry-run", "--secrets", self.secrets)
-        self.assertIn("\n-        set $token (secret);\n+        set $other (secret);\n", told)
+        self.assertIn("\n    -        set $token (secret);\n    +        set $other (new secret);\n", told)
         self.lab.write({"values.yaml": "web/keepalive: 65\nweb/token: in-the-site\n"})
         self.edit("web/templates/main.tmpl", '"/web/token"', '"/web/token" | base64Encode')
         told += self.lab.apply("--dry-run", code=1)

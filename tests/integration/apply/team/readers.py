@@ -38,7 +38,7 @@ class OnBothStores:
         lab = self.lab
         service = lab.service("app", keys="/web, /db/password", more="report_output = yes") + "mode = 0600\n"
         lab.write({"site.conf": "secret = /db/password\nafter_rollback = warning\n", "web/conf.d/app.conf": service,
-                   "web/templates/app": f'{{{{getv "/web/a"}}}} {{{{getv "/db/password"}}}}\n',
+                   "web/templates/app": '{{getv "/web/a"}} {{getv "/db/password"}}\n',
                    "web/files/env": f"TOKEN={SECRETS['in a file']}\n",
                    "web/conf.d/env.conf": f"[file env]\ncopy = env\ndest = {lab.folder}/{{{{.host}}}}/env\n"})
         self.apply_secret(SECRETS["before"])
@@ -214,6 +214,15 @@ class Etcd(OnBothStores, EtcdCase):
         seen = self.read_everything(self.add_user("wide", "read", "--prefix", "_decree/"))
         planted = [text for place, text in SECRETS.items() if place != "in a file"]
         self.assertEqual([(key, text) for key, value in seen.items() for text in planted if text in value], [])
+
+    def test_a_yes_at_a_terminal_keeps_the_secret_apart_and_the_hosts_test_it(self):
+        lab = self.start()
+        self.plant_secrets()
+        secrets = pathlib.Path(lab.folder, "secrets")
+        secrets.write_text("db: {password: starlight-1357}\n", encoding="ascii")
+        told, code = lab.asking("--secrets", str(secrets), "--gate", f"cat {lab.folder}/a/app")(b"y\n")
+        self.assertEqual((code, "one starlight-1357" in told), (0, True), told)
+        self.assertNotIn("starlight", "".join(self.read_everything(self.add_user("wide", "read", "--prefix", "_decree/")).values()))
 
     def test_a_group_gets_only_the_proposed_secrets_that_it_reads(self):
         lab = self.start()

@@ -87,7 +87,11 @@ class Screens(unittest.TestCase):
         pathlib.Path(self.lab.folder, "flag").touch()
         self.lab.root("put", "/lb/live/a", "1")
         self.lab.write({"lb/templates/proxy": 'max {{getv "/lb/max"}}\n{{range gets "/lb/live/*"}}{{.Value}}\n{{end}}'})
-        self.assertRegex(self.plan(), r"in all, \+1 -0 lines; see decree plan \S+ --diff lb1\n")
+        self.assertRegex(self.plan(), r"proxy in all: \+1 -0 lines; see decree plan \S+ --diff lb1\n")
+
+    def test_a_made_up_value_is_marked(self):
+        self.lab.write({"lb/templates/proxy": 'workers {{hostFact "cpus"}}\n'})
+        self.assertIn("(with stand-ins for the host's own data; see decree plan", self.plan())
 
     def test_the_other_files_of_a_tree_share_a_row_and_a_tree_may_become_a_template(self):
         lab, tree = self.lab, pathlib.Path(self.lab.folder, "lb1/tree")
@@ -116,6 +120,14 @@ class Screens(unittest.TestCase):
         self.assertRegex(said, r"web1, web2 had the change for up to [\d.]+ s. They are rolled back, and work again.\n"
                                r"web3 had the change for [\d.]+ s. It is rolled back, but STILL FAILS.\n    see decree why web3\n"
                                r"Version 2 runs on 3 of 4 hosts.\n$")
+
+    def test_an_unchanged_service_that_has_failed_is_not_called_well(self):
+        lab = self.lab
+        lab.write({"lb/conf.d/other.conf": lab.service("other", keys="/other", more=f"verify = test ! -e {lab.folder}/dead\nverify_timeout = 1s"),
+                   "lb/templates/other": "x\n"})
+        lab.apply()
+        lab.write({"lb/conf.d/proxy.conf": lab.service("proxy", keys="/lb", more=f"verify = touch {lab.folder}/dead"), "lb/values.yaml": "lb: {max: 20}\n"})
+        self.assertIn("It has not confirmed that it works again.\n    see decree why lb1\n", lab.apply(code=REFUSED))
 
     def test_an_error_of_all_hosts_is_said_once(self):
         self.lab.write({"web/templates/app": '{{getv "/web/a" | atoi}}\n'})

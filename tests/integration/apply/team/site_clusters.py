@@ -223,4 +223,4 @@ class OneCluster(Laptop):
         self.sh("cp -R site old")
         for keys, is_new in ("/web/a", False), ("/web, /db", True):
             self.write({"web/conf.d/app.conf": self.staging.service("app", keys)})
-            self.assertEqual("root must apply" in self.sh("decree site diff old site --rendered"), is_new)
+            self.assertEqual("root must apply" in self.sh("decree site diff old site --rendered || test $? = 1"), is_new)
