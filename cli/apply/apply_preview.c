@@ -27,6 +27,7 @@ void apply_show_files(struct apply *a)
             .fleet = &a->store.fleet,
             .sites = &sites,
             .shows_lines = a->policy.reads_directory && a->options.diff_host == NULL,
+            .is_restart = a->options.restarted != NULL,
             .printed = strbuf_cstr(&a->result.printed_rows),
             .site_word = site_word},
         &a->result.text);

@@ -210,9 +210,10 @@ static void add_rest(
 
 static void add_reload(struct view *v, const struct kind *k, const struct plan_line *line)
 {
+    const bool restarts = line->canary.restarts || v->given->is_restart;
     _cleanup_strbuf_ struct strbuf row = {0};
 
-    strbuf_printf(&row, "%-8s ", line->canary.restarts ? "restart" : "reload");
+    strbuf_printf(&row, "%-8s ", restarts ? "restart" : "reload");
     text_escape(&row, bytes_str(line->reload));
     if (!is_shared(k, line->reload)) {
         strbuf_printf(&row, "  (as on %s)", k->first);

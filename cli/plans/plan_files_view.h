@@ -20,6 +20,7 @@ struct plan_files_view {
     const struct fleet *fleet;
     const struct preview_input *sites;
     bool shows_lines;
+    bool is_restart;       /* of decree restart, whose plan has the command as its reload */
     const char *printed;   /* the diffs of the site's own files, which the reader has seen */
     const char *site_word; /* the directory of the site, as in site_place_word */
 };

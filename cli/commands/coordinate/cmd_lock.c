@@ -19,8 +19,13 @@ struct wishes {
     int64_t limit;
     uint64_t until_ms;
     bool lasts;       /* --ttl none */
-    struct run_as as; /* its user is borrowed */
+    struct run_as as; /* owned, since the command's parent overwrites its arguments */
 };
+
+static void wishes_deinit(struct wishes *w)
+{
+    run_as_deinit(&w->as);
+}
 
 static int read_user(
     const struct args *args, struct lock *l, struct wishes *ret, struct err *reterr)
@@ -28,7 +33,7 @@ static int read_user(
     if (args->n_rest == 0) {
         return err_set(reterr, -EINVAL, "--as needs a command after --");
     }
-    ret->as.user = (char *)args->values[FLAG_RUN_AS];
+    ret->as.user = xstrdup(args->values[FLAG_RUN_AS]);
     l->terms.as = &ret->as;
     return run_as_check(ret->as.user, reterr);
 }
@@ -90,7 +95,7 @@ static int run_contender(struct cli *cli, const struct args *args)
         .is_election = proposal != NULL};
     _cleanup_err_ struct err e = {0};
     struct guard_result result = {0};
-    struct wishes wishes;
+    _cleanup_(wishes_deinit) struct wishes wishes = {0};
     int r = read_flags(args, &l, &wishes, &e);
     json_auto_t *self = lock_contender(wishes.limit);
     _cleanup_free_ char *value = json_dumps(self, JSON_COMPACT);
@@ -176,7 +181,7 @@ static int run_group(struct cli *cli, const struct args *args)
     struct lock l = {.rpc = cli->rpc, .name = name, .ttl_ms = GROUP_TTL_MS};
     _cleanup_err_ struct err e = {0};
     struct guard_result result = {0};
-    struct wishes wishes;
+    _cleanup_(wishes_deinit) struct wishes wishes = {0};
     int r = read_flags(args, &l, &wishes, &e);
     json_auto_t *self = host_contender(cli, wishes.limit);
     _cleanup_free_ char *value = json_dumps(self, JSON_COMPACT);

@@ -167,7 +167,7 @@ class Commands(EtcdCase):
         lab.join("a", groups="web,spare")
         lab.root("group", "remove", "spare", "a")
         lab.root("group", "delete", "spare")
-        self.assertEqual(lab.root("role", "list").split(), ["_group:web", "_site", "host:a", "root"])
+        self.assertEqual(lab.root("role", "list").split(), ["_group:web", "_read", "_site", "host:a", "root"])
         self.assertRegex(lab.run("hosts", "add", "a", code=1), "exists.*user delete host:a.*group add again")
 
     def test_a_bad_password_of_the_agent_stops_only_what_needs_a_login(self):
