@@ -19,6 +19,7 @@ enum aftermath {
 struct exposed_hosts {
     json_t *names;
     uint64_t longest_ms;
+    bool has_drain; /* The time includes the drain, during which the host had its previous files. */
 };
 
 static bool had_change(const struct apply_host *h, const struct turn_row *last)
@@ -54,8 +55,10 @@ static void describe(struct apply *a, enum aftermath aftermath, const struct exp
     const bool is_plural = json_array_size(x->names) > 1;
     _cleanup_free_ char *hosts = names_brief(x->names);
 
-    apply_say(a, "%s had the change for %s%s. %s\n", hosts, is_plural ? "up to " : "",
-        text_age((int64_t)x->longest_ms).text, words[aftermath][is_plural]);
+    apply_say(a, "%s %s the change for %s%s. %s\n", hosts,
+        aftermath == AFTERMATH_UNKNOWN ? "may have had" : "had",
+        is_plural || x->has_drain ? "up to " : "", text_age((int64_t)x->longest_ms).text,
+        words[aftermath][is_plural]);
     if (aftermath != AFTERMATH_WORKS) {
         apply_say(a, "    see decree why %s\n", json_string_value(json_array_get(x->names, 0)));
     }
@@ -115,6 +118,7 @@ void apply_tell_aftermath(struct apply *a)
             const enum aftermath k = aftermath_of(h, last);
 
             json_array_append_new(all[k].names, text_json(h->candidate.host));
+            all[k].has_drain = all[k].has_drain || h->drain_ms > 0;
             all[k].longest_ms = MAX(all[k].longest_ms, last->took_ms);
             field_set_flag(doubtful, h->candidate.host, k >= AFTERMATH_DOWN);
         }
