@@ -20,7 +20,7 @@ class Hosts(unittest.TestCase):
     def test_mistakes_reach_no_host_or_a_single_host(self):
         lab = self.lab
         lab.join("a", "b", "c")
-        self.assertRegex(lab.apply("--dry-run"), r"grant +group web: the permission to read /web/[\s\S]*on 3 of 3 hosts, and its check passes")
+        self.assertRegex(lab.apply("--dry-run"), r"grant +group web: the permission to read /web/[\s\S]*on 3 of 3 hosts, and (its check passes|their checks pass)")
         self.assertEqual((lab.files(), lab.versions()), (["", "", ""], []))
         lab.apply()
         self.assertEqual(lab.files(), ["v1 one"] * 3)

@@ -120,9 +120,9 @@ class OnBothStores:
 
 
 class OwnStore(OnBothStores, unittest.TestCase):
-    def start(self):
+    def start(self, hosts=("a", "b")):
         self.lab = self.enterContext(SiteLab())
-        self.lab.join("a", "b")
+        self.lab.join(*hosts)
         return self.lab
 
     def add_reader(self):
@@ -166,7 +166,7 @@ class OwnStore(OnBothStores, unittest.TestCase):
         self.assertRegex(lab.run("hosts", code=(0, 1)), r"\na +paused +2 ")
 
     def test_the_job_for_a_pull_request_compares_with_the_live_commit(self):
-        lab = self.start()
+        lab = self.start(("web1", "web2"))  # a single letter may also stand in the random name of the folder
         reader = self.add_reader()
 
         def diff(code):
@@ -189,7 +189,7 @@ class OwnStore(OnBothStores, unittest.TestCase):
         lab.write({"web/conf.d/app.conf": lab.service("app", keys="/web, /db/password", more=announce).replace("reload = ", "reload = rm -rf /srv; "),
                    "web/templates/proxy": '{{range service "shop"}}server {{.Node}} chekc\n{{end}}', "site.conf": "secret = /db/password\n"})
         told = diff(1)
-        for part in "+reload = rm -rf /srv", "begins to read the secret /db/password", "-v1 one\n+v1 two", "+server b chekc", "on 2 hosts: a, b":
+        for part in "+reload = rm -rf /srv", "begins to read the secret /db/password", "-v1 one\n+v1 two", "+server web2 chekc", "on 2 hosts: web1, web2":
             self.assertIn(part, told)
         self.assertEqual(git(lab, "diff", "--cached", "--name-only"), "")
         subprocess.run(["rm", "-rf", f"{lab.folder}/.git"], check=True)
