@@ -18,7 +18,7 @@ static void expect(struct strbuf *text, const char *line)
 
 TEST(fleet_metrics, hosts_and_services_are_counted)
 {
-    struct fleet_metrics m = {.now_ms = 100000};
+    _cleanup_(fleet_metrics_deinit) struct fleet_metrics m = {.now_ms = 100000};
     _cleanup_strbuf_ struct strbuf out = {0};
     const struct kv first[] = {pair("_decree/alive/h1", "{}"), pair("_decree/between", "x"),
         pair("_decree/hosts/h1", "{\"host\":\"h1\",\"states\":{\"ok\":9}}\n{\"service\":")};
@@ -45,7 +45,7 @@ TEST(fleet_metrics, hosts_and_services_are_counted)
 /* Anybody who may write to the store can write records. */
 TEST(fleet_metrics, broken_records_do_no_harm)
 {
-    struct fleet_metrics m = {0};
+    _cleanup_(fleet_metrics_deinit) struct fleet_metrics m = {0};
     _cleanup_strbuf_ struct strbuf out = {0};
     _cleanup_strbuf_ struct strbuf many = {0};
 
@@ -71,7 +71,7 @@ TEST(fleet_metrics, broken_records_do_no_harm)
 
 TEST(fleet_metrics, a_host_cannot_spoil_the_page)
 {
-    struct fleet_metrics m = {0};
+    _cleanup_(fleet_metrics_deinit) struct fleet_metrics m = {0};
     _cleanup_strbuf_ struct strbuf out = {0}, large = {0};
 
     strbuf_printf(&large,
@@ -90,7 +90,7 @@ TEST(fleet_metrics, a_host_cannot_spoil_the_page)
 
 TEST(fleet_metrics, a_line_with_too_many_values_hides_no_other_service)
 {
-    struct fleet_metrics m = {0};
+    _cleanup_(fleet_metrics_deinit) struct fleet_metrics m = {0};
     _cleanup_strbuf_ struct strbuf out = {0}, record = {0};
 
     strbuf_append_str(&record, "{\"host\":\"h\",\"states\":{\"x\":2}}\n{\"keys\":[0");
@@ -105,7 +105,7 @@ TEST(fleet_metrics, a_line_with_too_many_values_hides_no_other_service)
 
 TEST(fleet_metrics, a_failed_job_gets_a_place_among_many_jobs)
 {
-    struct fleet_metrics m = {.now_ms = 100000};
+    _cleanup_(fleet_metrics_deinit) struct fleet_metrics m = {.now_ms = 100000};
     _cleanup_strbuf_ struct strbuf out = {0};
     const struct kv last[] = {pair("_decree/locks/jobs/y\"/runs", "[{\"exit_code\":1}]"),
         pair("_decree/locks/jobs/z/runs", "[{\"exit_code\":1,\"success_ms\":7000}]")};
@@ -125,7 +125,7 @@ TEST(fleet_metrics, a_failed_job_gets_a_place_among_many_jobs)
 
 TEST(fleet_metrics, a_job_of_all_hosts_has_its_worst_state_and_names_the_host)
 {
-    struct fleet_metrics m = {.now_ms = 100000};
+    _cleanup_(fleet_metrics_deinit) struct fleet_metrics m = {.now_ms = 100000};
     _cleanup_strbuf_ struct strbuf out = {0};
     const struct kv keys[] = {
         pair("_decree/locks/jobs/a/hosts/web1", "{\"mode\":\"active\",\"next_ms\":1}"),
