@@ -44,18 +44,18 @@ struct str_list service_units(const struct service *s, unsigned verbs)
     return units;
 }
 
-struct sign_facts service_signs(const struct service *s)
+struct sign_facts service_signs(const struct service *s, bool is_off)
 {
-    return (struct sign_facts){.has_verify = s->verify.argv != NULL && !s->is_off,
-        .has_instance = s->announce.texts[ANNOUNCE_SERVICE] != NULL && !s->is_off,
+    return (struct sign_facts){.has_verify = s->verify.argv != NULL && !is_off,
+        .has_instance = s->announce.texts[ANNOUNCE_SERVICE] != NULL && !is_off,
         .timeout_ms = s->verify.timeout_ms,
         .interval_ms = s->delays.verify_interval_ms};
 }
 
-struct cycle_facts service_facts(
-    const struct service *s, const struct service *newest, const struct service *former)
+struct cycle_facts service_facts(const struct service *s, bool is_off, const struct service *newest,
+    const struct service *former)
 {
-    const struct sign_facts signs = service_signs(s);
+    const struct sign_facts signs = service_signs(s, is_off);
 
     return (struct cycle_facts){.service = s->name,
         .has_check = service_has_check(s),
@@ -63,9 +63,9 @@ struct cycle_facts service_facts(
         .has_verify = signs.has_verify,
         .has_pages = signs.has_verify && s->verify.has_urls,
         .has_instance = signs.has_instance,
-        .is_retired = s->is_off,
+        .is_retired = is_off,
         .has_live_keys = s->live.n > 0,
-        .drains = s->announce.drain_ms != 0 && service_is_told(s) && !s->is_off,
+        .drains = s->announce.drain_ms != 0 && service_is_told(s) && !is_off,
         .hides_causes = s->reports_output,
         .verify_timeout_ms = s->verify.timeout_ms,
         .settle_ms = s->delays.settle_ms,

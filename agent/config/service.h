@@ -211,7 +211,6 @@ struct service {
     char *overrides; /* owned; services from the store that lose against this local service, as
                         "GROUP/NAME, GROUP/NAME"; or NULL */
     char *when;      /* owned; the full key of its condition, or NULL */
-    bool is_off;     /* the condition is false on this host, or not yet known. Its runner sets it */
     struct host_facts *host;    /* owned; may be NULL */
     struct service_file *files; /* owned, at least one */
     size_t n_files;

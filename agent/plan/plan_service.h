@@ -31,6 +31,7 @@ struct plan_service_env {
     enum plan_sight sight;
     bool is_new;          /* the definition is proposed too */
     bool is_retried;      /* the host has failed the current version of it */
+    bool is_off;          /* the present definition is switched off */
     bool is_restart;      /* it only checks its present files */
     bool sees_changes;    /* a changed key lies in its scopes */
     bool is_retired;      /* it has no files any more */

@@ -340,6 +340,7 @@ static struct plan_service_env env_of(struct planner *p, const struct proposed_s
         .repairs_drift = set->runners.repairs_drift,
         .sight = sight_of(r->proposal),
         .present = e != NULL ? e->feed->s : NULL,
+        .is_off = e != NULL && runner_is_stored_off(e->runner),
         .is_new = x->is_new,
         .is_retired = x->is_retired,
         .has_new_list = x->s->group != NULL && r->proposal->paths->digest != set->paths->digest,
@@ -394,7 +395,7 @@ static bool needs_try(const struct plan_service_env *env, const struct service *
         return may_be_in_step(env);
     }
     if (env->is_restart) {
-        return env->present == NULL || !env->present->is_off;
+        return !env->is_off;
     }
     return may_change(env) || (env->question->wants_edits && s->group != NULL);
 }

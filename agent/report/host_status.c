@@ -238,7 +238,8 @@ static struct str_list list_left_setups(const struct service_set *set)
     struct str_list names = {0};
 
     service_set_for_each (e, set) {
-        const bool is_gone = e->is_leaving || e->is_retiring || e->is_dropped || e->feed->s->is_off;
+        const bool is_gone =
+            e->is_leaving || e->is_retiring || e->is_dropped || runner_is_stored_off(e->runner);
 
         if (!is_gone && !e->feed->is_in_tryout && setups_is_left(&set->setups, e->feed->s)) {
             str_list_put(&names, e->name);

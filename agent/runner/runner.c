@@ -250,7 +250,6 @@ struct runner *runner_new(const struct runner_env *env, struct service *s_consum
         .stored = service_ref(s_consume),
         .installed = service_ref(s_consume),
         .times.since_ms = clock_wall_ms()};
-    r->s->is_off = r->s->when != NULL || service_is_for_others(r->s);
     (void)uv_random(NULL, NULL, &seed, sizeof(seed), 0, NULL);
     cycle_init(&r->cycle, seed);
     runner_init_status(r);
@@ -298,7 +297,7 @@ void runner_take_crash(struct runner *r, const char *unit, bool is_retry)
         runner_wake_monitor(r);
         return;
     }
-    if (!r->s->is_off && !runner_is_retired(r) && is_concerned) {
+    if (!runner_is_off(r) && !runner_is_retired(r) && is_concerned) {
         log_warn("its unit has crashed unit=%s service=%s", unit, r->s->name);
         step(r, (struct cycle_event){.kind = EVENT_CRASH, .unit = unit});
     }

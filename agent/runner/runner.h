@@ -66,7 +66,7 @@ struct runner_env {
     /* Called for each file of a tree or of a set, so that its directory is watched for edits. */
     void (*on_file)(void *data, const char *dest);
     void (*on_unit)(void *data, const char *unit); /* asks to watch this unit for crashes */
-    void (*on_condition)(void *data);              /* is_off of the service has changed */
+    void (*on_condition)(void *data);              /* runner_is_off has changed */
     void (*on_retired)(void *data);                /* runner_retire is complete */
     /* runner_stop is complete. The runner is freed when this returns. */
     void (*on_stopped)(void *data);
@@ -88,8 +88,6 @@ void runner_set_service(struct runner *r, struct service *s_consume);
 /* Reports an error in the newest configuration, while the previous definition stays in use. NULL
  * clears the error. */
 void runner_set_config_error(struct runner *r, const char *text);
-/* Sets whether the condition of the service is false. The next render decides anew. */
-void runner_set_off(struct runner *r, bool is_off);
 /* Hands an event to its cycle. */
 void runner_tell(struct runner *r, struct cycle_event e);
 /* Sends EVENT_WAKE or EVENT_RETRY to the cycle. It does nothing during a tryout. */
@@ -162,6 +160,11 @@ int64_t runner_put_revision(const struct runner *r);
 bool runner_has_waiting_put(const struct runner *r);
 /* Returns the definition of the last committed files, or NULL. */
 const struct service *runner_installed(const struct runner *r);
+/* These return whether the service is switched off, since its condition is false or not yet
+ * known: in the definition in use, in the stored site, and in the installed files. */
+bool runner_is_off(const struct runner *r);
+bool runner_is_stored_off(const struct runner *r);
+bool runner_is_installed_off(const struct runner *r);
 /* Returns the period in which the unit's journal explains the state of the service. */
 struct journal_span runner_journal_span(const struct runner *r);
 /* Returns the runner's feed. Its member `s` is the newest definition. */

@@ -182,6 +182,7 @@ void runner_note_stored(struct runner *r, unsigned notices)
     }
     if ((notices & (NOTICE_KEEP | NOTICE_CURRENT)) != 0) {
         service_replace(&r->installed, r->s);
+        r->conditions.is_installed_off = runner_is_off(r);
         r->env->on_kept(r->data);
     }
     if ((notices & NOTICE_CURRENT) != 0) {
@@ -196,7 +197,6 @@ void runner_note_stored(struct runner *r, unsigned notices)
 void runner_set_service(struct runner *r, struct service *s_consume)
 {
     decree_assert(strcmp(s_consume->name, r->s->name) == 0);
-    s_consume->is_off = r->s->is_off;
     (void)service_free(r->next);
     r->feed.s = r->next = s_consume;
     r->will_retire = false;
@@ -218,6 +218,7 @@ void runner_offer_previous(struct runner *r, const struct service *s)
     }
     value_gate_follow_pin(s, r->s->signed_values != NULL, kept);
     service_replace(&r->installed, s);
+    r->conditions.is_installed_off = false;
     service_replace(&r->former, s);
     service_replace(&r->kept, kept_templates_fit(s, r->s) ? s : NULL);
 }
@@ -225,12 +226,4 @@ void runner_offer_previous(struct runner *r, const struct service *s)
 const struct service *runner_installed(const struct runner *r)
 {
     return r->installed;
-}
-
-void runner_set_off(struct runner *r, bool is_off)
-{
-    r->s->is_off = is_off;
-    if (r->next != NULL) {
-        r->next->is_off = is_off;
-    }
 }

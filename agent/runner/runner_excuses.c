@@ -27,7 +27,7 @@ bool runner_has_working_page(const struct runner *r)
 {
     const struct service *s = r->installed;
 
-    if (s == NULL || s->is_off || !s->verify.has_urls) {
+    if (s == NULL || runner_is_installed_off(r) || !s->verify.has_urls) {
         return false;
     }
     return pages_any_works(runner_has_terms(r) ? &r->pages.of_apply : &r->pages.latest);

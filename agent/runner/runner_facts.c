@@ -30,7 +30,7 @@ static struct cycle_facts facts_by_store(const struct runner *r)
 {
     const struct runner_env *env = r->env;
     const struct host_site *site = site_follower_site(env->feeds->site);
-    struct cycle_facts f = service_facts(r->s, r->feed.s, r->former);
+    struct cycle_facts f = service_facts(r->s, runner_is_off(r), r->feed.s, r->former);
 
     f.is_paused = env->feeds->is_paused;
     f.has_rollout = r->rollout != NULL;
@@ -55,7 +55,7 @@ static struct cycle_facts facts_by_store(const struct runner *r)
 static struct cycle_facts facts_by_terms(const struct runner *r)
 {
     const struct runner_terms *t = &r->terms;
-    struct cycle_facts f = service_facts(r->s, r->s, NULL);
+    struct cycle_facts f = service_facts(r->s, runner_is_off(r), r->s, NULL);
 
     f.policy = t->policy;
     f.settle_ms = f.second_verify_ms = 0;
@@ -88,7 +88,10 @@ struct cycle_facts runner_facts(const struct runner *r)
     f.is_once = env->is_once;
     f.leftover = &r->renderer.leftover;
     if (runner_judged(r) != NULL && !env->is_once) {
-        f.signs = service_signs(runner_judged(r));
+        const bool is_in_use = runner_judged(r) == r->s;
+
+        f.signs = service_signs(
+            runner_judged(r), is_in_use ? runner_is_off(r) : runner_is_installed_off(r));
         f.signs.has_verify = f.signs.has_verify || runner_monitors_units(r);
     }
     if (env->announcer == NULL) {

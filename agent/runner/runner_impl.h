@@ -64,6 +64,13 @@ struct runner_changes {
     int64_t put_revision;
 };
 
+/* Whether the service is switched off: its condition is false on this host, or not yet known. */
+struct runner_conditions {
+    bool is_stored_off;    /* with the stored definition and values; a tryout leaves it alone */
+    bool is_tried_off;     /* with the terms of a tryout */
+    bool is_installed_off; /* with the last committed files */
+};
+
 struct runner_setup {
     /* The state of the service's own setup. A new definition makes it due, until a round finds
      * that it need not run. */
@@ -149,6 +156,7 @@ struct runner {
     struct feed_values values; /* the values of the last read */
     struct runner_changes changes;
     struct renderer renderer;
+    struct runner_conditions conditions;
 
     /* runner_setup.c */
     struct runner_setup setup;

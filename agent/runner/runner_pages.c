@@ -102,7 +102,8 @@ static const struct inputs *values_of_run(const struct runner *r, const struct s
 static void find_urls(struct runner *r, const struct service *s)
 {
     const struct service *installed = r->installed;
-    const bool had_urls = installed != NULL && installed->verify.has_urls && !installed->is_off;
+    const bool had_urls =
+        installed != NULL && installed->verify.has_urls && !runner_is_installed_off(r);
     struct runner_pages *p = &r->pages;
 
     url_list_deinit(&p->urls);

@@ -112,7 +112,7 @@ static void start_next(struct runner *r);
  * completes them. */
 static bool may_fail(const struct runner *r)
 {
-    const bool is_ignored = runner_is_retired(r) || r->s->is_off || borrows_reload(r);
+    const bool is_ignored = runner_is_retired(r) || runner_is_off(r) || borrows_reload(r);
 
     return current(r)->may_fail || (is_ignored && r->units.has_tasks);
 }
@@ -274,7 +274,8 @@ static void start_command(struct runner *r)
 {
     const struct service_file *keys = service_file_for(r->s, PURPOSE_KEYS);
 
-    if (keys != NULL && is_of_service(r, current(r)) && !runner_is_retired(r) && !r->s->is_off) {
+    if (keys != NULL && is_of_service(r, current(r)) && !runner_is_retired(r) &&
+        !runner_is_off(r)) {
         start_hook(r, keys);
     } else {
         run_command(r, NULL);

@@ -24,7 +24,7 @@ static bool is_rollback(const struct runner *r)
 
 static bool skips_setups(const struct runner *r)
 {
-    if (r->s->is_off || r->renderer.files.is_undecided) {
+    if (runner_is_off(r) || r->renderer.files.is_undecided) {
         return true;
     }
     if (runner_has_terms(r) && !r->terms.is_new_version) {

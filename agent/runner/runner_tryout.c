@@ -28,7 +28,10 @@ void runner_recall_files(struct runner *r, bool is_new)
     if (is_new || record.revision == 0) {
         service_replace(&r->installed, NULL);
     } else if (r->installed != NULL) {
-        r->installed->is_off = record.is_off;
+        r->conditions.is_installed_off = record.is_off;
+    }
+    if (r->installed == r->stored) {
+        r->conditions.is_stored_off = record.is_off;
     }
     if (runner_has_terms(r)) {
         /* Load the saved lists of instances again, since the templates of the terms may have
@@ -53,6 +56,11 @@ void runner_set_terms(struct runner *r, const struct runner_terms *terms)
     inputs_replace(&r->terms.values, inputs_ref(terms->values));
     if (terms->is_new_version) {
         r->units.version_began_ms = clock_wall_ms();
+    }
+    if (terms->undone != NULL) { /* a rollback may reload without a render */
+        r->conditions.is_tried_off = runner_is_installed_off(r);
+    } else if (!runner_has_terms(r)) {
+        r->conditions.is_tried_off = terms->s == r->feed.s && runner_is_stored_off(r);
     }
     r->terms = *terms;
     service_replace(&r->s, terms->s);
@@ -83,6 +91,7 @@ void runner_keep_files(struct runner *r, struct inputs *values, int64_t revision
     if (revision != 0) {
         runner_set_left_down(r, false);
         service_replace(&r->installed, s);
+        r->conditions.is_installed_off = runner_is_off(r);
         service_replace(&r->kept, s);
         service_replace(&r->former, NULL);
     }
@@ -97,7 +106,8 @@ void runner_release(struct runner *r)
     service_replace(&r->s, r->stored);
     /* Take the condition from the installed files, so that a service that the version has
      * switched on stays announced. */
-    runner_set_off(r, r->installed != NULL ? r->installed->is_off : r->s->when != NULL);
+    r->conditions.is_stored_off =
+        r->installed != NULL ? runner_is_installed_off(r) : r->s->when != NULL;
     cycle_take_back(&r->cycle);
     cycle_resume(&r->cycle);
     r->feed.is_in_tryout = false;

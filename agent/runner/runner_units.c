@@ -42,7 +42,7 @@ bool runner_has_unit_tasks(const struct runner *r)
 
 bool runner_monitors_units(const struct runner *r)
 {
-    if (!runner_has_terms(r) || r->s->is_off) {
+    if (!runner_has_terms(r) || runner_is_off(r)) {
         return false;
     }
     return r->units.changed.n > 0 || r->units.has_jobs || r->units.interrupted.n > 0;

@@ -9,13 +9,35 @@
 
 /* ---- reading and rendering ---- */
 
+bool runner_is_off(const struct runner *r)
+{
+    return runner_has_terms(r) ? r->conditions.is_tried_off : r->conditions.is_stored_off;
+}
+
+bool runner_is_stored_off(const struct runner *r)
+{
+    return r->conditions.is_stored_off;
+}
+
+bool runner_is_installed_off(const struct runner *r)
+{
+    return r->conditions.is_installed_off;
+}
+
 static void note_condition(struct runner *r, bool is_off)
 {
-    if (r->s->is_off == is_off) {
+    if (runner_is_off(r) == is_off) {
         return;
     }
-    runner_set_off(r, is_off);
-    if (r->s->is_off) {
+    if (runner_has_terms(r)) {
+        r->conditions.is_tried_off = is_off;
+    } else {
+        r->conditions.is_stored_off = is_off;
+    }
+    if (!runner_has_terms(r) && r->installed == r->s) {
+        r->conditions.is_installed_off = is_off;
+    }
+    if (is_off) {
         log_info("its condition is false, so its files stay as they are service=%s", r->s->name);
     }
     r->env->on_condition(r->data);
@@ -27,7 +49,7 @@ static void load_condition(struct runner *r)
 {
     _cleanup_record_set_ struct record_set record = record_store_service(r->env->dir, r->s->name);
 
-    if (r->s->is_off) {
+    if (runner_is_off(r)) {
         note_condition(r, record.revision == 0 || record.is_off);
     }
 }
@@ -250,6 +272,8 @@ void runner_init_values(struct runner *r)
 {
     static const struct feed_handler handler = {on_key, on_news};
 
+    r->conditions.is_stored_off = r->s->when != NULL || service_is_for_others(r->s);
+    r->conditions.is_installed_off = r->conditions.is_stored_off;
     feed_init(&r->feed, r->env->feeds, r->s, &handler);
     r->renderer = (struct renderer){.feed = &r->feed,
         .marks = r->env->marks,

@@ -388,7 +388,7 @@ bool service_set_has_new_commands(
     service_set_for_each (e, set) {
         const struct service *other = runner_installed(e->runner);
 
-        if (other == NULL || other->is_off || strcmp(e->name, s->name) == 0) {
+        if (other == NULL || runner_is_installed_off(e->runner) || strcmp(e->name, s->name) == 0) {
             continue;
         }
         if (service_acts_alike(other, s) && shares_dest(s, other)) {
@@ -597,12 +597,13 @@ static const struct service *announced(void *data)
     return service_set_awaits_version(e) != NULL ? runner_installed(e->runner) : e->feed->s;
 }
 
-/* Returns whether the service counts as switched off in the catalog. A version that changes only
- * values shares the stored definition, and so changes its is_off. Until the version is
- * announced, the state from before the tryout counts. */
+/* Returns whether the announced definition `s` is switched off. */
 static bool is_off(const struct service_entry *e, const struct service *s)
 {
-    return e->feed->is_in_tryout && e->announced == NULL ? e->was_off : s->is_off;
+    if (e->announced != NULL) {
+        return runner_is_off(e->runner);
+    }
+    return s == e->feed->s ? runner_is_stored_off(e->runner) : runner_is_installed_off(e->runner);
 }
 
 void service_set_announce(const struct service_set *set)
@@ -657,7 +658,6 @@ struct service_entry *service_set_begin_tryout(struct service_set *set, const st
         e->is_guest = true;
     }
     service_watches_add_units(set, s);
-    e->was_off = e->feed->s->is_off;
     runner_begin_tryout(e->runner);
     return e;
 }

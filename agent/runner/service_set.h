@@ -37,7 +37,6 @@ struct service_entry {
     /* the definition to announce in place of the stored definition; borrowed, or NULL */
     const struct service *announced;
     bool stops_units; /* its rollback has stopped units, and its files are not back yet */
-    bool was_off;     /* the service was switched off when its tryout began */
 
     bool is_test_due;     /* host_tests.c has yet to test the service */
     int64_t passed_plan;  /* the last plan in which the service has passed the host's tests */

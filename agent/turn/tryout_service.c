@@ -86,9 +86,9 @@ static void stop_units(struct tryout_service *x)
  * since its verify cannot judge the previous state. */
 static const struct service *previous_of(const struct tryout_service *x)
 {
-    const struct service *s = runner_installed(x->entry->runner);
+    const struct runner *r = x->entry->runner;
 
-    return s != NULL && !s->is_off ? s : NULL;
+    return runner_is_installed_off(r) ? NULL : runner_installed(r);
 }
 
 static void tell(const struct tryout_service *x, enum cycle_event_kind kind)

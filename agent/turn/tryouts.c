@@ -278,7 +278,8 @@ static uint64_t settle_ms(const struct tryout_service *x, const struct host_call
     const struct service *s = x->version.s;
     const bool is_proven = x->entry != NULL && runner_evidence(x->entry->runner)->is_proven;
     const bool is_loaded = is_proven || service_verifies_stamp(s);
-    const struct sign_facts signs = service_signs(s);
+    const struct sign_facts signs =
+        service_signs(s, x->entry != NULL && runner_is_off(x->entry->runner));
 
     if (call->is_restart) {
         return MAX(s->delays.settle_ms, s->delays.second_verify_ms);

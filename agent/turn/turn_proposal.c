@@ -71,7 +71,7 @@ bool turn_proposal_add_restart(struct tryouts *h, const char *service)
     if (e == NULL || e->feed->s->group == NULL) {
         return false;
     }
-    if (e->feed->s->restart.argv == NULL || e->feed->s->is_off) {
+    if (e->feed->s->restart.argv == NULL || runner_is_stored_off(e->runner)) {
         return false;
     }
     (void)tryouts_add(h, e->feed->s, TRYOUT_RESTARTS);
