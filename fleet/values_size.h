@@ -1,6 +1,9 @@
 /* All changed values of a version are written in a single txn (cli/common/values_txn.h), so they
  * must fit into one request. These limits let a command reject an oversized version before any
- * host tests it. */
+ * host tests it.
+ *
+ * Example: a version changes 4,000 values. This is more than VALUES_TXN_USUAL_MAX, so a usual
+ * request cannot carry them, and the command needs a large request. */
 #ifndef DECREE_FLEET_VALUES_SIZE_H
 #define DECREE_FLEET_VALUES_SIZE_H
 

@@ -46,6 +46,7 @@ static bool wait_for(struct render *r, const char *what)
     const struct template_env *env = r->env;
     bool is_covered = env->may_read == NULL || env->may_read(env->data, strbuf_bytes(&r->scratch));
 
+    render_note_missing_key(r, strbuf_bytes(&r->scratch));
     r->failure = is_covered ? -ENOKEY : -EINVAL;
     return call_fail(r, "%s %s %s",
         is_covered ? "waits for" : "the 'keys' of this file do not cover", what,

@@ -113,6 +113,8 @@ bool function_to_yaml(struct render *r, const struct call *c, struct value *ret)
 /* function_keys.c */
 /* Fails, unless the environment has a stand-in. */
 bool return_missing_key(struct render *r, struct bytes key, struct value *ret);
+/* Tells the caller that the render ends because this key is missing. */
+void render_note_missing_key(const struct render *r, struct bytes key);
 
 /* function_value.c */
 bool function_value(struct render *r, const struct call *c, struct value *ret);

@@ -31,6 +31,13 @@ static bool is_spelled_out(const struct template *t, struct bytes key)
     return bytes_find(t->source, strbuf_bytes(&literal), 0) < t->source.len;
 }
 
+void render_note_missing_key(const struct render *r, struct bytes key)
+{
+    if (r->env->on_missing_key != NULL) {
+        r->env->on_missing_key(r->env->data, key);
+    }
+}
+
 bool return_missing_key(struct render *r, struct bytes key, struct value *ret)
 {
     enum { SHOWN_BYTES_MAX = 1024 };
@@ -44,6 +51,7 @@ bool return_missing_key(struct render *r, struct bytes key, struct value *ret)
     if (env->stand_in != NULL && env->stand_in(env->data, key, &ret->u.s)) {
         return true;
     }
+    render_note_missing_key(r, key);
     return call_fail(r, "key does not exist: %.*s%s", (int)MIN(shown.len, (size_t)SHOWN_BYTES_MAX),
         (const char *)shown.data,
         !bytes_starts_with(key, BYTES_LITERAL("/")) ? " (keys begin with a slash)"

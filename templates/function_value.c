@@ -591,6 +591,7 @@ bool value_members(struct render *r, const struct template_set *set)
     }
     if (ok && all.type != VALUE_MAP &&
         set->name_field != NULL) { /* a typo would remove all files */
+        render_note_missing_key(r, bytes_str(set->key));
         return call_fail(
             r, "%s is not a list or map; correct its name, or write [] for none", set->key);
     }

@@ -111,6 +111,8 @@ struct template_env {
     bool (*may_read)(void *data, struct bytes key);
     /* Yields a text for a missing key that would end the render. May be NULL. */
     bool (*stand_in)(void *data, struct bytes key, struct bytes *ret_value);
+    /* Reports the missing key that ends the render. May be NULL. */
+    void (*on_missing_key)(void *data, struct bytes key);
     /* An error names a missing key only if the template spells it out: a built name may contain a
      * secret value. */
     bool hides_built_keys;

@@ -477,11 +477,12 @@ int service_render_ungated(const struct service *s, struct render_source from, s
         rc = SERVICE_RENDER_WAITS; /* a template may have failed only for want of an answer */
     }
     if (rc != 0) {
-        size_t n_stand_ins = ret->n_stand_ins;
+        const struct rendered failed = {.n_stand_ins = ret->n_stand_ins,
+            .is_undecided = is_undecided,
+            .lacks_own_key = ret->lacks_own_key};
 
         rendered_deinit(ret);
-        ret->n_stand_ins = n_stand_ins;
-        ret->is_undecided = is_undecided;
+        *ret = failed;
     }
     return rc;
 }

@@ -59,6 +59,7 @@ struct rendered {
     size_t n_warnings;
     bool is_off;          /* the condition of the service is false, so it has no files */
     bool is_undecided;    /* the render has failed at this condition */
+    bool lacks_own_key;   /* it has failed for want of a key with the made-up name SITE_ANY_HOST */
     /* Owned list: each set, and a file of each tree, whose condition holds. */
     const struct service_file **sets;
     size_t n_sets;

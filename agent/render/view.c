@@ -142,6 +142,14 @@ static bool view_stand_in(void *data, struct bytes key, struct bytes *ret_value)
     return true;
 }
 
+static void view_missing_key(void *data, struct bytes key)
+{
+    struct view *v = data;
+    const struct bytes full = full_key(v, key);
+
+    v->result->lacks_own_key = bytes_find(full, BYTES_LITERAL(SITE_ANY_HOST), 0) < full.len;
+}
+
 /* The place and the first words. A loop repeats them for each entry. */
 static struct bytes head_of(const char *warning)
 {
@@ -430,6 +438,7 @@ struct template_env view_env(struct view *v)
         .branch = v->reads != NULL && v->reads->wants_branches ? view_branch : NULL,
         .may_read = view_may_read,
         .stand_in = s->is_elsewhere ? view_stand_in : NULL,
+        .on_missing_key = s->is_elsewhere ? view_missing_key : NULL,
         .warn = view_warn,
         .is_made_up_host = s->is_elsewhere ? view_is_made_up_host : NULL,
         .on_no_value = view_no_value,

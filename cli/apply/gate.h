@@ -1,6 +1,9 @@
 /* The gate is the user's own test of a version, given with --gate, such as a query of the error
  * rate. It runs after canaries and waves, and any exit code but 0 stops the apply. It runs as a
- * child process, so the command keeps reading the answers of the hosts meanwhile. */
+ * child process, so the command keeps reading the answers of the hosts meanwhile.
+ *
+ * Example: with --gate ./error-rate, the script exits with 1 after the canary. No wave begins,
+ * and the canary rolls back. */
 #ifndef DECREE_CLI_GATE_H
 #define DECREE_CLI_GATE_H
 

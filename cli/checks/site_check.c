@@ -140,8 +140,10 @@ static void check_health_urls(
     findings_add(f->mistakes, strbuf_bytes(&mistakes));
 }
 
-/* Returns whether the service renders. A failure without a proof is no mistake. */
-static bool try_service(
+enum trial { TRIAL_PASSED, TRIAL_FAILED, TRIAL_LACKS_OWN_KEY };
+
+/* Renders the service. A failure that may come from something unknown here counts as passed. */
+static enum trial try_service(
     struct offline *o, struct service *s, struct findings *f, struct err *reterr)
 {
     _cleanup_(rendered_deinit) struct rendered r = {0};
@@ -164,7 +166,10 @@ static bool try_service(
         (void)err_set(reterr, rc, "%s", e.text);
     }
     f->n_files += strcmp(s->host->name, SITE_ANY_HOST) == 0 && s->host->n_groups == 0 ? r.n : 0;
-    return rc == 0 || is_guess;
+    if (rc == 0 || is_guess) {
+        return TRIAL_PASSED;
+    }
+    return r.lacks_own_key ? TRIAL_LACKS_OWN_KEY : TRIAL_FAILED;
 }
 
 /* The whole group decides about a fault, since a source may lie only with other hosts. */
@@ -200,7 +205,7 @@ static bool try_host(struct offline *o, struct host_bundles *bundles, const stru
     }
     for (size_t i = 0; i < c.n; i++) {
         if (strcmp(c.services[i]->group, s->group) == 0) {
-            return try_service(o, c.services[i], f, reterr);
+            return try_service(o, c.services[i], f, reterr) == TRIAL_PASSED;
         }
     }
     return true;
@@ -298,15 +303,15 @@ static void check_service(struct offline *o, struct service *s, struct findings 
     _cleanup_(host_bundles_deinit) struct host_bundles bundles = {
         .group = site_find_group(&o->site, s->group), .s = s};
     _cleanup_err_ struct err e = {0};
-    const bool has_passed = try_service(o, s, f, &e),
-               passes_elsewhere = try_layers(o, &bundles, has_passed, f);
+    const enum trial trial = try_service(o, s, f, &e);
+    const bool has_passed = trial == TRIAL_PASSED;
+    const bool passes_elsewhere = try_layers(o, &bundles, has_passed, f);
 
     if (has_passed) {
         try_named_hosts(o, &bundles, f);
-    }
-    if (!has_passed && (passes_elsewhere || strstr(e.text, SITE_ANY_HOST) != NULL)) {
+    } else if (passes_elsewhere || trial == TRIAL_LACKS_OWN_KEY) {
         offline_note(o, s, "whether each host has the values of its own that the service needs");
-    } else if (!has_passed) {
+    } else {
         findings_add(f->mistakes, bytes_str(e.text));
     }
 }

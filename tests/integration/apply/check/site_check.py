@@ -34,6 +34,12 @@ class Warnings(unittest.TestCase):
         site = SiteFolder(self, '{{gets "/l/*"}}', "l: [a, b]\n").write({"hosts/h1.yaml": "l: [c]\n"})
         self.assertRegex(site.warnings()[0], "t:1: gets mixes the list /l")
 
+    def test_only_a_missing_key_of_the_host_excuses_a_failed_render(self):
+        own_key = SiteFolder(self, '{{getv (printf "/ips/%s" .host)}}', "", "keys = /ips")
+        own_key.run("check")
+        quotes_the_name = SiteFolder(self, "{{atoi .host}}", "")
+        quotes_the_name.run("check", code=MISTAKE)
+
     def test_a_typo_in_the_values_of_a_host(self):
         def warnings(template, values):
             return SiteFolder(self, template, "web: {tier: a}\n").write({"hosts/h.yaml": values}).warnings()
