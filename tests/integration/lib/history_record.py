@@ -11,7 +11,7 @@ import re
 import subprocess
 from unittest import mock
 
-COMMANDS = re.compile(r"apply|plan|rollback|rollback|backup accept")
+COMMANDS = re.compile(r"apply|plan|rollback|backup accept")
 ROWS_OF_HOSTS = re.compile(r"(canary|wave|witness|host|back|untested|waiting|decree: (this command gets no|the store answers))\b")
 FIELDS_OF_HOSTS = "canaries", "followers", "witnesses", "arrival", "revision"
 KEYS_OF_HOSTS = re.compile(r"_decree/site/versions/reports/.*/hosts|_decree/site/hosts/.*")

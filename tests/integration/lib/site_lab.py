@@ -28,8 +28,7 @@ class SiteLab(Lab):
         self.cleanups = contextlib.ExitStack()
         self.store = self.found()[0]
         for member in self.members:
-            member.client_tls = ssl.create_default_context(cafile=member.file("ca.crt"))
-            member.client_tls.load_cert_chain(member.file("own.crt"), member.file("own.key"))
+            self.connect_to(member)
         self.site = pathlib.Path(self.folder, "site")
         self.root = self.store.root
         self.write_first_site()
@@ -38,6 +37,12 @@ class SiteLab(Lab):
     def __exit__(self, *failure):
         self.cleanups.close()
         super().__exit__(*failure)
+
+    @staticmethod
+    def connect_to(member):
+        """Lets the test call this member with the member's own certificate."""
+        member.client_tls = ssl.create_default_context(cafile=member.file("ca.crt"))
+        member.client_tls.load_cert_chain(member.file("own.crt"), member.file("own.key"))
 
     def service(self, name, keys="/web", more=""):
         """Its check refuses the word "bad", its reload the word "deadly". NAME.seen lists all reloads."""
