@@ -163,6 +163,7 @@ static int render_member(
     }
     rendered_note_left_out(ret, m->name, f->error);
     free(TAKE_PTR(f->error));
+    ret->lacks_own_key = false;
     if (!has_place) {
         rendered_file_deinit(&ret->files[--ret->n]);
     }

@@ -50,7 +50,7 @@ static bool awaits_first_files_for(const struct service_entry *e, const char *un
     _cleanup_str_list_ struct str_list units = service_units(e->feed->s, UNIT_GETS_JOB);
     _cleanup_record_set_ struct record_set record = {0};
 
-    if (e->is_leaving || runner_is_stored_off(e->runner) || !str_list_has(&units, unit)) {
+    if (e->is_leaving || runner_is_off(e->runner) || !str_list_has(&units, unit)) {
         return false;
     }
     record = record_store_service(e->set->runners.dir, e->name);

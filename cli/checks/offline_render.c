@@ -249,15 +249,16 @@ static bool reads_values(const struct service_file *f)
 }
 
 /* Returns whether a section fails without an excuse, and then replaces the error. */
-static bool find_certain_failure(struct renders *a, struct err *reterr)
+static bool find_certain_failure(struct renders *a, struct rendered *all, struct err *reterr)
 {
     for (struct service_file *f = a->s->files; f < a->s->files + a->s->n_files; f++) {
         _cleanup_(rendered_deinit) struct rendered r = {0};
         _cleanup_err_ struct err e = {0};
-        const int rc = reads_values(f) ? render(a, f, &r, &e) : 0;
+        const int rc = render(a, f, &r, &e);
 
         if (rc < 0 && !is_excused(a, rc)) {
             (void)err_set(reterr, rc, "%s", e.text);
+            all->lacks_own_key = r.lacks_own_key;
             return true;
         }
     }
@@ -335,7 +336,7 @@ int offline_render(struct offline *o, struct service *s, struct rendered *ret, b
     }
     *ret_is_guess = false;
     if (rc < 0) {
-        *ret_is_guess = is_excused(&a, rc) && !find_certain_failure(&a, reterr);
+        *ret_is_guess = is_excused(&a, rc) && !find_certain_failure(&a, ret, reterr);
         mask_messages(&a, ret, reterr);
     } else if (ret->n_warnings > 0 || ret->n_left_out > 0) {
         *ret_is_guess = a.lacks_secret && !keep_certain_warnings(&a, ret);

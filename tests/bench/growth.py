@@ -158,7 +158,7 @@ class Run:
         for word in "four", "five":
             supplied = self.write(direction(n, word))
             self.measure("check", "check", site, *supplied)
-            self.measure("plan", "plan", site, "--wait-timeout=10m", *supplied)
+            self.measure("plan", "plan", site, *agreed, *supplied)
             self.measure("apply", "apply", site, *agreed, *supplied)
         changed = self.lab.versions()[0]
         self.write({"values.yaml": "web:\n  a: two\n"})

@@ -14,7 +14,7 @@ from unittest import mock
 COMMANDS = re.compile(r"apply|plan|rollback|backup accept")
 ROWS_OF_HOSTS = re.compile(r"(canary|wave|witness|host|back|untested|waiting|decree: (this command gets no|the store answers))\b")
 FIELDS_OF_HOSTS = "canaries", "followers", "witnesses", "arrival", "revision"
-KEYS_OF_HOSTS = re.compile(r"_decree/site/versions/reports/.*/hosts|_decree/site/hosts/.*")
+KEYS_OF_HOSTS = re.compile(r"_decree/site/(history/)?versions/reports/.*/hosts|_decree/site/hosts/.*")
 KEYS_OF_DIGESTS = re.compile(r"/(parts|bundles|pieces|replaced|signers)/|/(signed|serial|proof|list|\.list|\.values)$")
 PLACEHOLDERS = [(r"/tmp/decree-it-\w+", "TOP"), (r"\d{4}[-/]\d\d[-/]\d\d[T ][\d:]+(Z| UTC)?", "TIME"), (r"\b\d+#\d+", "PID"),
                 (r"\b\d{12,15}\b", "NUMBER"), (r"\b[\d.]+ m?s\b", "TIME"),
