@@ -613,9 +613,14 @@ static void read_proposal(struct planner *p)
 
 static void step_trying(struct planner *p, const char *host)
 {
-    const enum health_state health = host_tests_step(p->round.tests);
+    enum health_state health;
 
-    if (p->trying != NULL || go_on_trying(p, host)) {
+    /* A step of the tests looks at all services, which is too dear after each tried service. */
+    if (p->trying == NULL && go_on_trying(p, host)) {
+        return;
+    }
+    health = host_tests_step(p->round.tests);
+    if (p->trying != NULL) {
         return;
     }
     /* "working" must not overtake the answer. */

@@ -169,6 +169,9 @@ static bool is_same_file(const struct service_file *f, const char *directory, co
 static void on_file_changed(void *data, const char *directory, const char *name)
 {
     service_set_for_each (e, (struct service_set *)data) {
+        if (e->feed->is_in_tryout) { /* It writes its files itself, and a round follows its end. */
+            continue;
+        }
         for (size_t i = 0; i < e->feed->s->n_files && !e->is_touched; i++) {
             e->is_touched = is_same_file(&e->feed->s->files[i], directory, name);
         }

@@ -5,7 +5,13 @@
 #include "planner.h"
 #include "turn_shell.h"
 
+/* After a step of any service, the turn and the planner look at all services. On a host with very
+ * many, they wait a millisecond for each so many services, and so see many steps at once. */
+enum { SERVICES_PER_MS = 50 };
+
 struct plan_desk {
+    const struct service_set *set;
+    uv_timer_t steps_timer;
     struct plan_watch watch;
     struct answer_lease lease;
     struct turn_shell *turn;
@@ -71,10 +77,20 @@ static void wake_turn(void *data)
     turn_shell_wake(((struct plan_desk *)data)->turn);
 }
 
+static void on_steps_timer(uv_timer_t *timer)
+{
+    wake_turn(timer->data);
+    wake_planner(timer->data);
+}
+
 static void on_step(void *data)
 {
-    wake_turn(data);
-    wake_planner(data);
+    struct plan_desk *d = data;
+
+    if (!uv_is_active((uv_handle_t *)&d->steps_timer)) {
+        (void)uv_timer_start(
+            &d->steps_timer, on_steps_timer, list_count(&d->set->entries) / SERVICES_PER_MS, 0);
+    }
 }
 
 static const struct finding *awaits_version(void *data, const struct service_entry *e)
@@ -86,8 +102,11 @@ struct plan_desk *plan_desk_new(struct service_set *set, const struct reporter *
 {
     struct plan_desk *d = xmalloc(sizeof(*d));
 
-    *d = (struct plan_desk){.watch = {set->source, on_question, .on_news = on_news},
+    *d = (struct plan_desk){.set = set,
+        .watch = {set->source, on_question, .on_news = on_news},
         .lease.client = source_client(set->source)};
+    (void)uv_timer_init(set->runners.command.loop, &d->steps_timer);
+    d->steps_timer.data = d;
     plan_watch_init(&d->watch, set->runners.command.loop);
     d->why = why_new(set, reporter, &d->lease);
     d->turn = turn_shell_new(&(struct turn_env){set, reporter, &d->watch, &d->lease, take_proposal,
@@ -167,6 +186,7 @@ void plan_desk_abandon(struct plan_desk *d)
 void plan_desk_close(struct plan_desk *d)
 {
     if (d != NULL) {
+        uv_close((uv_handle_t *)&d->steps_timer, NULL);
         turn_shell_close(d->turn);
         plan_watch_close(&d->watch);
     }
