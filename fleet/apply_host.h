@@ -13,12 +13,13 @@
 enum turn_state {
     TURN_WAITING, /* the host has no call yet, or waits for another call */
     TURN_CALLED,
-    TURN_WORKING, /* it has claimed the call, or has taken its pass back */
+    TURN_WORKING, /* the host has claimed the call, or has withdrawn its pass */
+    /* The host has passed its tests, and keeps the new files until the write or a rollback. */
     TURN_HOLDING,
     TURN_RETURNING, /* the command has told the host to roll back */
     TURN_BACK,
     TURN_FAILED,
-    TURN_SKIPPED, /* it has left or has an excuse, and takes the version after the write */
+    TURN_SKIPPED, /* the host has left or is excused, and takes the version after the write */
     TURN_STATES
 };
 
@@ -27,12 +28,12 @@ enum departure {
     DEPARTURE_NONE,
     DEPARTURE_PAUSED,
     DEPARTURE_STOPPED, /* its agent has said that it stops */
-    DEPARTURE_GONE,    /* its sign of life has ended */
+    DEPARTURE_GONE,    /* its sign of life, the key below FLEET_ALIVE, has expired */
 };
 
 struct host_turn {
     enum turn_state state;
-    struct host_call call; /* its call; the command adds the members that all hosts share */
+    struct host_call call; /* the command adds the members that are the same for all hosts */
     unsigned batch;        /* the number of the batch in which the host was called */
     bool needs_call;       /* `call` has changed since it was sent */
     bool has_claimed, has_passed, has_stopped;
@@ -41,8 +42,8 @@ struct host_turn {
     enum departure departure;
     enum call_parting parting; /* which files the host had when it last answered */
     bool works_again;          /* the host has rolled back, and its previous files have passed */
-    bool has_baked;            /* it has held the version for a whole bake */
-    bool is_confirming;        /* its answer to the newest round is missing */
+    bool has_baked;            /* the host has had the version for a whole bake */
+    bool is_confirming;        /* the host has yet to answer the newest round of verification */
     uint64_t called_ms, claimed_ms;
     /* How long after called_ms the command waits for the claim or the next result. */
     uint64_t patience_ms;
@@ -52,41 +53,51 @@ struct host_turn {
 /* The facts by which batch_drains.h decides whether the host may leave its balancers. Each name
  * is GROUP/SERVICE. */
 struct host_drains {
-    struct texts services; /* its changed services that take the whole host out */
-    /* The drained services of all hosts, as far as they worked on this host when the apply
-     * began. */
+    struct texts services; /* the changed services that take the whole host out of its balancers */
+    /* The services that worked on this host when the apply began. Only services that some host
+     * drains are listed. */
     struct texts working;
+    /* The host left its balancers in the previous batch, so they may not have taken it back yet. */
     bool was_in_last_batch;
 };
 
 struct apply_host {
-    /* The caller fills the members from here to has_failed_before. A host without changed
-     * services can only be a witness. */
+    /* The caller fills the members from here to has_failed_before, except for candidate.drawback
+     * and candidate.kind_index, which coordinator_init sets. The coordinator also updates
+     * candidate.state, `health`, `excused`, `doubted` and is_down, from coordinator_init on. A host
+     * without changed services can only be a witness. */
     struct candidate candidate;
     struct texts groups;
-    struct texts services;      /* the names of the changed services, as in `candidate` */
-    const struct amount *paces; /* the pace of each service in `services`; 0 means no limit */
-    bool restarts;              /* the reload of some changed service restarts its program */
-    bool runs_setup;            /* the plan says that a setup is due on this host */
+    struct texts services; /* the names of the changed services, as in `candidate` */
+    /* For each service in `services`, its pace: how many hosts may change at a time. 0 means no
+     * limit. */
+    const struct amount *paces;
+    bool restarts;   /* the reload of some changed service restarts its program */
+    bool runs_setup; /* the plan says that a setup is due on this host */
     uint64_t settle_ms, drain_ms;
     struct host_drains drains;
     const char *zone;          /* its zone for `spread`, or "" */
     struct host_health health; /* its health when the apply began */
-    struct texts excused;      /* the changed services found failing with the live version too */
-    /* Failing services that lose their excuse if the host finds them working again. */
+    /* The changed services that were failing before the apply. Their failure with the new version
+     * is *excused*: it does not count against the version (confirmation.h). */
+    struct texts excused;
+    /* The failing services that the host tests again at the start of its turn. If such a service
+     * works by then, it loses its excuse. */
     struct texts doubted;
     bool is_down; /* no changed service works here, so the host need not keep to a pace */
-    /* The host runs a member, so reaching the store says nothing about its network. */
+    /* The host runs a member of the store. Its agent reaches the store even if the version breaks
+     * the network. */
     bool is_beside_member;
     bool has_failed_before; /* the host has failed in the last apply */
 
     /* The coordinator fills the remaining members. */
     unsigned wave_number; /* from 1; see wave_plan.h */
-    bool has_dropped_out; /* it has left the apply, and has not passed since */
+    bool has_dropped_out; /* the host has left the apply, and has not passed since */
     /* The host has missed the plan, so its health was unknown before its call. */
     bool has_missed_plan;
-    struct texts set_aside; /* excused services that have failed again; no call names them now */
-    bool is_newcomer;       /* it has joined or returned, and goes in the last wave */
+    /* Excused services that have failed with the new version too. Further calls leave them out. */
+    struct texts set_aside;
+    bool is_newcomer; /* the host has joined or returned, and goes in a wave after all others */
     struct host_turn turn;
 };
 

@@ -4,7 +4,9 @@
 #include "buf.h"
 
 enum {
-    ROWS_MAX = 500, /* further rows have no reasons, since each host may fail with its own */
+    /* Each host may fail with a different reason, and so need a row. Rows beyond this number are
+     * merged without their reasons. */
+    ROWS_MAX = 500,
     REASON_BYTES_MAX = 400,
     NAMES_BYTES_MAX = 512 * 1024,
 };

@@ -1,10 +1,11 @@
-/* Records the result of each host in an apply, so that other people can follow it. For example,
- * a row has web2 and web3 as passed in wave 1, and another has the failure of nginx on web4. The
+/* Records the result of each host in an apply, so that other people can follow it. For example, a
+ * row has web2 and web3 as passed in wave 1, and another has the failure of nginx on web4. The
  * command rewrites the report while the apply runs, and it stays as long as the record of the
- * apply. Nothing decides by it. It has no output of a command unless the service sets
+ * apply. The report is only for display. It has no output of a command unless the service sets
  * report_output.
  *
- * The texts of a reader lie in its arena, and an absent text is "". A writer may also give NULL. */
+ * The parser copies all texts into the arena, and returns "" for an absent text. A writer may also
+ * pass NULL. */
 #ifndef DECREE_FLEET_APPLY_REPORT_H
 #define DECREE_FLEET_APPLY_REPORT_H
 
@@ -17,10 +18,10 @@ enum report_result {
     REPORT_SILENT,
     REPORT_PAUSED,
     REPORT_WAITING,
-    REPORT_UNTOUCHED, /* the apply has ended before its turn */
-    REPORT_TESTING,   /* it installs or verifies the version */
+    REPORT_UNTOUCHED, /* the apply has ended before the turn of the host */
+    REPORT_TESTING,   /* the host is installing or verifying the version */
     REPORT_PASSED,
-    REPORT_BACK, /* it has had the version, and has its previous files */
+    REPORT_BACK, /* the host has had the version, and has rolled back */
     REPORT_ARRIVED,
     REPORT_RESULTS
 };
@@ -36,7 +37,8 @@ struct report_row {
     const char *zone;
     enum report_result result;
     const char *service, *reason;
-    const char *hosts; /* a name in each line. A huge fleet has only the first names */
+    /* A name in each line. In a huge fleet, the list is cut, and n_hosts still counts all hosts. */
+    const char *hosts;
     int64_t n_hosts;
 };
 
@@ -45,7 +47,7 @@ struct apply_report {
     const char *phase;    /* the phase of a running apply, in words */
     int64_t bake_ends_ms; /* since 1970; 0: there is no bake now */
     const char *error;    /* why the apply has ended, unless a row says it */
-    bool is_error_public; /* it is a fixed text, and so quotes no file */
+    bool is_error_public; /* `error` is a fixed text, and so quotes no file of the site */
     struct report_row *rows;
     size_t n_rows;
 };

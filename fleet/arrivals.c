@@ -6,8 +6,8 @@ enum {
     /* Records come in any order, so a host may still say "held" after the cause has ended.
      * OUTCOME_HELD therefore needs stable verdicts for this time. */
     HOLD_CONFIRM_MS = 500,
-    /* The wait is longer if some hosts have the change. It must exceed the interval at which an
-     * agent writes its record. */
+    /* The time for which the verdicts must be stable if some hosts have the change already. It must
+     * exceed the interval at which an agent writes its record. */
     HOLD_CONFIRM_MIXED_MS = 7000,
 };
 
@@ -209,8 +209,8 @@ static void judge(struct arrivals *a, struct arrival_host *h, uint64_t now_ms)
     struct verdict verdict;
 
     /* A host keeps its verdict once the change has arrived, since later records describe later
-     * changes. Only an unhealthy service reopens it: a program may die while other hosts still
-     * follow. */
+     * changes. The host is judged again only if a service becomes unhealthy, since a program may
+     * die while the command still waits for other hosts. */
     if (h->has_failed || (had_arrived && !is_unhealthy(h))) {
         return;
     }
@@ -256,8 +256,8 @@ static void add_working(struct arrivals *a, const struct arrival_host *h, json_t
     }
 }
 
-/* Returns a broken service of this host that works on no host, or NULL. If the change is about
- * other services, this service counts only if it was working at the write. */
+/* Returns a broken service of this host that works on no host, or NULL. If the change touches only
+ * other services, a broken service counts only if it was ok at the time of the write. */
 static const struct service_line *find_lost(
     struct arrivals *a, const struct arrival_host *h, const json_t *working)
 {

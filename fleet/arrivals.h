@@ -1,11 +1,15 @@
 /* After a change is written, the command must say whether it has reached the hosts. This module
- * judges each host (verdict.h), and sums the verdicts up into an outcome, which gives the exit
- * code of `decree apply` and of --wait. The caller supplies the records and the time.
+ * judges each host (verdict.h), and sums the verdicts up into an outcome, which gives the exit code
+ * of `decree apply` and of --wait. The caller supplies the records and the time.
  *
  * The change has arrived once no host is waiting or held. Silent, paused and broken hosts do not
  * prevent that, unless is_strict is set. One refusal fails the change at once, and so does a
  * service that now works on none of its running hosts. A rollback first waits for all hosts, and
- * fails if it reaches none.
+ * fails if it reaches none. For a rollback, a service with an edited or skipped file counts as
+ * reached.
+ *
+ * If no host is waiting and some are held, the outcome becomes OUTCOME_HELD once the verdicts have
+ * been stable for 0.5 s, or for 7 s if some hosts have the change.
  *
  * For example, web1 has the change and the agent of web2 is stopped. The outcome is
  * OUTCOME_ARRIVED. With is_strict it stays OUTCOME_OPEN, and at last becomes OUTCOME_TIMEOUT. */
@@ -20,8 +24,10 @@ enum outcome { OUTCOME_ARRIVED, OUTCOME_REFUSED, OUTCOME_HELD, OUTCOME_TIMEOUT, 
 /* A host in a group of the site. */
 struct site_host {
     const char *name;
-    int64_t revision;  /* the revision of the last version for any group of the host */
-    bool is_excused;   /* nobody waits for it: it was mute, or the version leaves it alone */
+    int64_t revision; /* the revision of the last version for any group of the host */
+    /* The command does not wait for this host: it has not answered during the apply, or the version
+     * does not touch its groups. */
+    bool is_excused;
     bool is_unchanged; /* the plan has found nothing to do there */
     /* If `failure` is not NULL, the host has failed in `service` before the write, and keeps its
      * previous files. */
@@ -37,7 +43,7 @@ struct arrival_host {
     int64_t site_revision;      /* as in struct verdict_host */
     struct texts broken;
     bool is_alive, is_excused, is_unchanged, has_failed, has_news;
-    /* The read in progress has not yet brought the record, or the sign of life. */
+    /* The read in progress has not yet returned the host's record, or its key below FLEET_ALIVE. */
     bool has_old_record, has_old_sign;
     struct verdict verdict;
 };
@@ -73,10 +79,11 @@ struct arrivals {
 
 void arrivals_deinit(struct arrivals *a);
 
+/* Announces a host that must take the version of the site. */
 void arrivals_expect(struct arrivals *a, const struct site_host *host);
-/* Call these before and after a read of all records and signs of life. Whatever the read does
- * not bring counts as gone. The verdicts stay as they are until the read ends; an interrupted
- * read must begin again. */
+/* Call these before and after a read of all records and signs of life (the keys below FLEET_ALIVE).
+ * A record or a sign that the read does not return counts as deleted. The verdicts stay as they are
+ * until the read ends; an interrupted read must begin again. */
 void arrivals_begin_read(struct arrivals *a);
 void arrivals_end_read(struct arrivals *a);
 /* Replaces the record of a host. An empty text means that the record was deleted. */

@@ -6,8 +6,9 @@
 
 #include "fleet_json.h"
 
-/* The time of the cluster's first backup. A cluster that is founded again at the same address has
- * the same id, so the names of the files have both. */
+/* This key holds the time of the cluster's first backup. A cluster that is founded again at the
+ * same address gets the same id as the old cluster. The name of a backup file therefore has this
+ * time as well as the id. */
 #define BACKUP_SERIES "_decree/backup-series"
 
 /* Times are in milliseconds since 1970. */

@@ -1,6 +1,5 @@
-/* A host may leave only if another host is known to serve the requests. This other host must
- * have worked when the apply began, or have passed since. It must also not be changing its files
- * now, and must work again if it has rolled back. */
+/* Counts, for each drained service, the hosts that keep serving requests while a batch is out of
+ * the balancers. drain_order.h turns the counts into an order. */
 #include "batch_drains.h"
 
 static bool is_at_rest(const struct apply_host *h)

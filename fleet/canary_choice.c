@@ -1,7 +1,8 @@
-/* The hosts are sorted by stage, kind and name. So a kind is a run of hosts, and so is a stage. */
+/* The hosts are sorted by stage, kind and name. So the hosts of a kind are neighbours in the list,
+ * and so are the hosts of a stage. */
 #include "canary_choice.h"
 
-/* A host without a label goes last, as in a rollout. */
+/* A host without the label `order` goes last, as in the rollout of a put. */
 int candidate_compare_order(const struct candidate *a, const struct candidate *b)
 {
     if (a->is_first != b->is_first) {

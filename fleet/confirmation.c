@@ -1,4 +1,5 @@
-/* Only evidence that the command has gathered counts. No answer of an agent is an excuse. */
+/* A host cannot excuse itself by an answer such as "busy". Only the facts that the coordinator has
+ * recorded in struct apply_host count. */
 #include "confirmation.h"
 
 static bool has_confirmed(const struct apply_host *h, int64_t last_round)
@@ -9,8 +10,8 @@ static bool has_confirmed(const struct apply_host *h, int64_t last_round)
     return h->turn.passed_round == last_round;
 }
 
-/* Returns whether the host has left without casting doubt on the version. An autoscaler removes
- * a host that fails, so a host that has left with unproven files does not count. */
+/* Returns whether the host has left, and the version is not a likely cause. An autoscaler removes a
+ * host that fails. So the result is false if the host left with new files that had not passed. */
 static bool has_left_in_peace(const struct apply_host *h)
 {
     if (h->turn.departure == DEPARTURE_NONE) {

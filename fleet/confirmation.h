@@ -5,8 +5,14 @@
  * tested. So there is one rule. A changed host must confirm the version after the last wave, and
  * anything else is a failure. The rule has two exceptions:
  *
- * - The host has left (enum departure), and not with new files that had yet to pass.
- * - Each changed service has failed, and the live version had not worked for it either.
+ * - The host has left (enum departure), either before it swapped a file, or while its new files
+ *   were passing their tests.
+ * - Each changed service of the host has failed, and is *excused*: it was failing before the apply
+ *   too. A canary has no excuse.
+ *
+ * The coordinator limits the first exception; see "Hosts that leave" in coordinator.h. Above all, a
+ * pass does not excuse a host whose lease then expires. Such a host fails as lost, apart from a
+ * small share of hosts after the canaries.
  *
  * For example, web3 answers that it is busy with a put. It has not left, and its nginx was working.
  * So web3 is unconfirmed, and the apply fails. */

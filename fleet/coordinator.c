@@ -1,5 +1,6 @@
-/* The phases. Whenever no host is at work, go_on takes the first open step. So a second call of a
- * host leads back to an earlier phase without a rule of its own. */
+/* Moves an apply through its phases. Whenever no host is at work, go_on checks all steps in their
+ * order, and takes the first step that is still needed. So if a host needs a second call, the apply
+ * returns to an earlier phase without a special rule. */
 #include "batch_drains.h"
 #include "coordinator_hosts.h"
 #include "wave_plan.h"
@@ -7,7 +8,7 @@
 #include "witnesses.h"
 
 enum {
-    /* Each witness that does not answer costs seconds, and is then replaced. */
+    /* A witness that does not answer is replaced after some seconds. This limits the tries. */
     WITNESS_BATCHES_MAX = 3,
     RECOUNTS_MAX = 5, /* an apply must end, even if hosts join all the time */
 };
@@ -69,8 +70,8 @@ static bool call_batch(struct coordinator *c, enum apply_phase phase, enum call_
     return true;
 }
 
-/* Ends the batch, and collects its passed canaries in c->due. Returns whether the gate must
- * judge them now. */
+/* Ends the batch, and collects its passed canaries in c->due. Returns whether the gate must run for
+ * these canaries now. */
 static bool end_batch(struct coordinator *c)
 {
     uint64_t restart_ms = 0;
@@ -153,8 +154,9 @@ static struct apply_host *canary_for_put(const struct coordinator *c)
     return NULL;
 }
 
-/* If a kind still needs a canary for a put here, only its broken hosts are in the batch. They
- * have nothing to lose, so their calls let them take the untested put. */
+/* Lets the hosts of the batch take a put that no canary has tested. canary_for_put has found no
+ * healthy host for such a put in this batch, so all hosts concerned are broken, and have nothing to
+ * lose. */
 static void excuse_kinds(struct coordinator *c)
 {
     for (size_t i = 0; i < c->batch.n; i++) {
@@ -517,16 +519,17 @@ uint64_t coordinator_foresee(struct coordinator *c)
 /* ---- life ---- */
 
 /* Ranks the hosts of a kind as canaries; the lowest number wins. Failing URLs weigh most, since
- * they cannot show the harm of a version. Next comes a failure in the last apply: the host
- * itself may be at fault, and must not block each retry. Last, a host beside a member does not
- * test the network. */
+ * they cannot show the harm of a version. Next comes a failure in the last apply: the host itself
+ * may be at fault, and must not block each retry. Last, a host that runs a member cannot show
+ * whether the version cuts agents off from the store. */
 static unsigned drawback_of(const struct apply_host *h)
 {
     const bool is_dead = h->candidate.state == CANDIDATE_FAILING && !h->candidate.serves;
     const unsigned n_failing_pages =
         is_dead ? UINT16_MAX : (unsigned)MIN(h->health.n_failing_pages, (int64_t)UINT16_MAX - 1);
-    /* Among hosts with a setup from a failed apply, the rule is reversed. All of them may be
-     * prepared, but the failed host has run the newest setup, so it is preferred. */
+    /* A host that failed in the last apply is avoided, unless it is prepared by a setup. Several
+     * hosts may be prepared, and the failed host has run the newest setup, so it is preferred among
+     * them. */
     const bool is_avoided = h->has_failed_before != h->candidate.is_prepared;
 
     return 4U * n_failing_pages + 2U * is_avoided + h->is_beside_member;

@@ -7,20 +7,57 @@
  *                   v  |      v  |     each phase -> ROLLING_BACK -> STOPPED
  *                   GATE, BAKING
  *
- * The witnesses note their working services. A canary of each kind takes the version, then the
- * other hosts in waves. All of them keep their previous files. The gate runs after each canary and
- * each wave, and during their bakes. Hosts that have joined or returned make further waves. In the
- * last round all hosts verify again, and then the version is written. Each step begins only when no
- * host is at work or in doubt.
+ * An apply has these steps. Each begins only when all called hosts have a result. The hosts keep a
+ * copy of their previous files until the write.
  *
- * confirmation.h says which hosts have failed. The failure of a canary stops the apply, and so do
- * more other failures than max_failures allows. Then all hosts roll back, wave by wave. The apply
- * also stops if too many hosts leave: most hosts of a group (turnout.h), or two canaries of a kind.
+ * - The witnesses (witnesses.h) note which of their services work.
+ * - A canary of each kind takes the version (canary_choice.h). The gate runs after each batch of
+ *   canaries, and a bake follows the last.
+ * - The other hosts follow in waves (wave_plan.h), which a pace divides into batches (waves.h). The
+ *   gate and a bake follow each wave, but not each batch.
+ * - During a bake, the gate runs every gate_interval_ms, and at the end. After each bake, the
+ *   witnesses and all hosts with the version verify again. This is a *round* of verification.
+ * - Hosts that have joined or returned meanwhile form a further wave, with the gate but without a
+ *   bake. The command looks for such hosts at most 5 times.
+ * - A last round follows, unless no host was called since the previous round. Then the version is
+ *   written.
  *
- * After a put, the hosts of a wave answer CALL_OUTDATED. Then a single host goes first.
+ * If a put changes a shared key after the canary has passed, the hosts of a wave answer
+ * CALL_OUTDATED. One of them then becomes a further canary, and the rest are called again.
+ *
+ * Failures. A changed host fails unless it confirms the version (confirmation.h), so a refusal, a
+ * timeout and a lost lease all count. A witness fails if it refuses. The apply stops, and all hosts
+ * roll back in the order of waves.h, in these cases:
+ *
+ * - A canary fails. Once the first wave has passed, a canary with a pass counts as any other host.
+ * - More hosts fail than max_failures allows.
+ * - The gate fails, or hosts still wait for their calls after waves_ms.
+ *
+ * Excuses. If an excused service fails in a wave, the host is reported as broken, and gets another
+ * call for its other changed services. An excuse ends when the service passes. A service that a
+ * failed apply has left down has no excuse. If all services of a call are excused, the command
+ * waits only 30 s for the result instead of result_ms, unless a setup is due.
+ *
+ * Hosts that leave. A host that is paused, stopped or gone is skipped, within these limits:
+ *
+ * - A canary that leaves before the first wave is replaced, and the bake begins again.
+ * - The apply stops if more than half of a group has left (turnout.h), or if two canaries of a kind
+ *   have left after their pass. A host does not count for these two limits if it has joined or
+ *   returned during the apply, or if its agent announces a stop after a whole bake, as when a fleet
+ *   is scaled in.
+ * - The reload of a bad version may stop the agent. So a host fails if its agent stops twice in a
+ *   turn. A canary also fails if its agent stops before its pass, and an earlier canary of its kind
+ *   did so too.
+ * - A changed host fails as lost if the lease of its answer expires, even after its pass. But once
+ *   the waves have begun, 2% of the passed hosts, and at least one, may vanish in this way. The
+ *   command waits up to 70 s for such a host, and skips it if its sign of life ends too.
+ * - With --strict, no host may vanish, and a changed host that is skipped or broken stops the
+ *   apply. The exception is a broken host that has joined or returned during the apply.
  *
  * A rollback and `decree restart` take the same steps, but need no confirmation. They skip a host
- * that is silent for some seconds, or that cannot try the change. */
+ * that does not claim its call within 10 s, or 2 s for the canary of a rollback. They also skip a
+ * host that cannot try the change. A rollback also has no witnesses, bakes or rounds, and of its
+ * hosts only a canary can stop it. */
 #ifndef DECREE_FLEET_COORDINATOR_H
 #define DECREE_FLEET_COORDINATOR_H
 
@@ -80,14 +117,14 @@ struct coordinator_rules {
     /* How many changed hosts may fail; a percentage counts all changed hosts. */
     struct amount max_failures;
     uint64_t result_ms;  /* how long to wait for the result of a host, after its `settle` */
-    uint64_t silence_ms; /* how long to wait until a running host claims its call */
-    uint64_t waves_ms;   /* no host is called later than this after the canaries; 0: none */
+    uint64_t silence_ms; /* a running host fails if it does not claim its call in this time */
+    uint64_t waves_ms;   /* the time limit for all waves, without gates and bakes; 0: none */
     struct texts verified_groups; /* the groups whose services have verify commands */
 };
 
 struct kind_state {
     int64_t tested_revision; /* see struct host_call */
-    bool has_stopped;        /* the agent of a canary has stopped once before its result */
+    bool has_stopped;        /* the agent of a canary of this kind has stopped before its result */
     bool has_lost_canary;    /* a canary of this kind has dropped out while it had the version */
     bool needs_canary; /* a put has come since the last canary, so one host must test it first */
 };
@@ -136,9 +173,9 @@ struct coordinator {
     uint64_t restart_ms;
     bool is_batch_open; /* end_batch has not yet run for this batch */
     bool is_confirmed;  /* no host has changed a file since the last round */
-    /* A wave has passed, so a canary that fails now counts as any other host. */
+    /* A wave has passed, so the failure of a passed canary now only counts against max_failures. */
     bool has_wave_passed;
-    bool must_recount; /* hosts have had their turns since the last recount */
+    bool must_recount; /* hosts were called since the last COORDINATOR_RECOUNT */
     unsigned n_recounts;
     size_t n_vanished; /* how many hosts have lost their lease after they had passed */
     struct arena memory;
@@ -150,8 +187,10 @@ enum coordinator_work {
     COORDINATOR_WITHDRAW, /* delete their calls; then coordinator_withdrawn */
     /* Run the gate for these canaries, if any; later call coordinator_gate_ended. */
     COORDINATOR_GATE,
-    COORDINATOR_RECOUNT, /* hand in new and returned hosts; then coordinator_recounted */
-    COORDINATOR_WRITE,   /* write the version; then call coordinator_written */
+    /* Look for hosts that have joined or returned, and pass them to coordinator_take_newcomer or
+     * coordinator_take_return. Then call coordinator_recounted. */
+    COORDINATOR_RECOUNT,
+    COORDINATOR_WRITE, /* write the version; then call coordinator_written */
     COORDINATOR_END,
 };
 
@@ -202,8 +241,8 @@ bool coordinator_has_proven(const struct coordinator *c, const struct apply_host
 /* Hands in an answer of the host to this plan. An answer to an earlier call is ignored. */
 void coordinator_take_answer(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer, uint64_t now_ms);
-/* Returns whether the command must look if this silent host still runs, and whether it is
- * paused. */
+/* Returns whether the host has not claimed its call for 2 s. The command must then find out whether
+ * the host still runs and whether it is paused, and call coordinator_take_presence. */
 bool coordinator_misses(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms);
 /* Hands in the command's findings about a silent host. DEPARTURE_NONE means that it runs. */
 void coordinator_take_presence(struct apply_host *h, enum departure departure);

@@ -2,25 +2,26 @@
  *
  *     WAITING -> CALLED -> WORKING <-> HOLDING -> RETURNING -> BACK
  *
- * A host that ends its turn without a pass is FAILED or SKIPPED; end_turn asks confirmation.h
- * which. It waits again if it needs another call, or has returned. It counts as called again when
- * its agent stops or vanishes, since the next agent may claim the same call. */
+ * A host that ends its turn without a pass becomes FAILED or SKIPPED, as confirmation.h decides. A
+ * host goes back to WAITING if it needs another call, or if it runs again after it has left. It
+ * goes back to CALLED when its agent stops or vanishes, since the next agent may claim the same
+ * call. */
 #include "coordinator_hosts.h"
 
 #include "confirmation.h"
 #include "waves.h"
 
 enum {
-    /* The next two limits say how long to wait for a claim. They apply to hosts whose
-     * confirmation the apply does not need. */
+    /* The next two limits say how long to wait for a claim. They apply to hosts that need not
+     * confirm the version, or that have an excuse. */
     CLAIM_MS = 2000,           /* another host can stand in for a witness, or for a canary */
     LAST_CLAIM_MS = 10 * 1000, /* no other host can stand in, so this host would go untested */
     RESTART_CLAIM_MS = 5000,   /* an agent that has stopped may only be restarting */
     LATE_CLAIM_MS = 500,       /* a claim may be on its way while the host is called off */
     BROKEN_MS = 30 * 1000,     /* the wait for a broken host, whose result decides nothing */
     BACK_MS = 30 * 1000,
-    /* The wait for a host with an expired answer. By then its sign of life has ended too, or the
-     * host is back and has given the version up. */
+    /* How long to wait for a passed host after the lease of its answer has expired. By then its
+     * sign of life has expired too, or the host is back and has given the version up. */
     VANISHED_MS = 70 * 1000,
     RESTART_MARGIN_MS = 1000,
     /* This percentage of the passed hosts, but at least one host, may vanish. */
@@ -247,8 +248,8 @@ void turn_heed_turnout(struct coordinator *c)
     }
 }
 
-/* Stops the apply when a second canary of a kind drops out with the version. The version may be
- * the cause: an autoscaler shuts down each host that fails. */
+/* Stops the apply when a second canary of a kind leaves after its pass. The version may be the
+ * cause: an autoscaler shuts down each host that fails. */
 static void count_dropped_canary(struct coordinator *c, const struct apply_host *h)
 {
     struct kind_state *kind = &c->kinds[h->candidate.kind_index];
@@ -293,7 +294,8 @@ static void fail(
     }
 }
 
-/* For a host that need not confirm: only a refusal and a missing result count against it. */
+/* Ends the turn of a witness, or of a host in a rollback or a restart. Such a host fails only if it
+ * refuses, or if it claims its call and gives no result. */
 static void end_lenient_turn(struct coordinator *c, struct apply_host *h, struct call_answer answer)
 {
     const bool has_failing_service = answer.state != SERVICE_UNKNOWN;
@@ -308,7 +310,8 @@ static void end_lenient_turn(struct coordinator *c, struct apply_host *h, struct
     }
 }
 
-/* The turn of the host has ended without a pass. The answer only explains this to the operator. */
+/* Fails or skips a host after its turn has ended without a pass. If the host must confirm the
+ * version, `answer` does not affect the decision, and only explains it to the operator. */
 static void end_turn(struct coordinator *c, struct apply_host *h, struct call_answer answer)
 {
     enum confirmation confirmation;
@@ -387,7 +390,8 @@ static void take_failure(
     }
 }
 
-/* The turn ends without a result, so no service of the call has passed. */
+/* Ends a turn that has no result. If all services of the call are excused, the host counts as
+ * broken rather than failed. */
 static void end_open_turn(struct coordinator *c, struct apply_host *h, struct call_answer answer)
 {
     if (is_call_excused(h)) {
@@ -396,8 +400,9 @@ static void end_open_turn(struct coordinator *c, struct apply_host *h, struct ca
     end_turn(c, h, answer);
 }
 
-/* Before its first change, the host has found that a service fails with the live files. That is an
- * excuse only if nobody has asked the host before, or if no confirmation is needed. */
+/* Records that a service fails on the host before any file has changed. The failure becomes an
+ * excuse only if the host has missed the plan, and so could not report it earlier, or if this is a
+ * rollback or a restart. */
 static void note_failing_service(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
 {
@@ -412,8 +417,9 @@ static void note_failing_service(
     }
 }
 
-/* A failing host cannot tell whether the version is at fault, so another host becomes the canary.
- * It still takes the version in a wave, since the version may be the fix. */
+/* Returns whether a canary has turned out to be failing before the change. It cannot tell whether
+ * the version is at fault, so another host becomes the canary. The failing host still takes the
+ * version in a wave, since the version may be the fix. */
 static bool is_unfit_canary(
     const struct coordinator *c, const struct apply_host *h, const struct call_answer *answer)
 {
@@ -595,7 +601,7 @@ static void take_stop(
 static void take_outdated(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
 {
-    /* This call has asked for no such check, so the answer is invalid. */
+    /* The call has not asked the host to look for untested puts, so the answer is invalid. */
     if (h->turn.call.tested_revision == 0) {
         fail(c, h, RESULT_REFUSED, *answer);
         return;
@@ -738,8 +744,8 @@ static bool has_waited(const struct apply_host *h, uint64_t ms, uint64_t now_ms)
     return !h->turn.needs_call && now_ms >= h->turn.called_ms + ms;
 }
 
-/* The claims of a large wave take their time, so a host counts as silent only when they have ended.
- */
+/* The claims of a large wave arrive over some time. So a host counts as silent only after no host
+ * at all has claimed its call for CLAIM_MS. */
 static bool is_silent(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms)
 {
     return h->turn.state == TURN_CALLED && now_ms >= c->claimed_ms + CLAIM_MS;

@@ -1,8 +1,10 @@
 /* A service with `drain` and without `announce` takes its whole host out of the balancers. Decree
- * cannot see these balancers, so it must know by itself that another host stays in. Pure.
+ * cannot see these balancers, so it decides from the health of the hosts whether another host still
+ * serves requests. Pure.
  *
- * A balancer also needs some time to take a returned host back. With two hosts, the second would
- * leave in just this gap, so it first waits for the time of the drain. */
+ * A balancer also needs some time to take a returned host back. With two hosts, the second host
+ * would leave before the first gets requests again. So it gets DRAIN_LEAVES_LATER, and first waits
+ * for the duration of `drain`. */
 #ifndef DECREE_FLEET_DRAIN_ORDER_H
 #define DECREE_FLEET_DRAIN_ORDER_H
 

@@ -5,8 +5,8 @@ static const char *const kind_names[HAZARD_NONE] = {"public secret", "secret in 
 
 enum { LIST_MAX = 2 * HAZARDS_MAX * HAZARD_NONE };
 
-/* Counts the hazards of the same kind and age. Each has its own limit, so that many old hazards
- * cannot push a new one out of the list. */
+/* Counts the hazards with the same `kind` and is_old. Each combination has its own limit, so that
+ * many old hazards cannot push a new hazard out of the list. */
 static size_t count_alike(const struct hazards *list, struct hazard h)
 {
     size_t n = 0;

@@ -1,5 +1,6 @@
-/* Harm that only a host can foresee in one of its files. For example, a package has installed
- * /etc/app.conf for all users to read, and the new template adds a password.
+/* A hazard is a danger in a file that only the host can see, because it depends on the host's disk.
+ * For example, a package has installed /etc/app.conf for all users to read, and the new template
+ * adds a password.
  *
  * A host reports its hazards in its answer to a plan, and the exposed secrets also in its record.
  * cli/changeset/stops.h decides whether they stop an apply. */

@@ -18,25 +18,28 @@ enum call_role {
     CALL_ROLES
 };
 
-/* When a host rolls back without the command, it first lets the earlier waves restart. */
+/* If the command dies, the hosts roll back by themselves, and must not all restart at once. So each
+ * call says how long the host waits for the hosts before it (participant.h). */
 struct back_delay {
-    int64_t wave; /* counts the waves with a pace, from 1; 0: the host need not wait */
-    int64_t ms;   /* the duration of all earlier such waves */
+    int64_t wave; /* the number of its batch among the paced batches, from 1; 0: no wait */
+    int64_t ms;   /* the time that all earlier paced batches need to restart */
 };
 
 struct host_call {
     int64_t plan; /* the number of the plan */
     const char *host;
-    bool has_site;         /* there are proposed bundles */
+    bool has_site;         /* the plan proposes bundles */
     bool is_revert;        /* the version is a rollback: `settle` is short, and fewer tests count */
     bool is_forced;        /* as in struct version_proof; only a late host has such a call */
     int64_t reverts_to;    /* as in struct version_place */
     int64_t reverts_until; /* as in struct version_place */
-    /* The site is unchanged, and the host runs the postponed setups. */
+    /* The site is unchanged. The host runs the setups that a rollback or a failed apply has
+     * postponed. */
     bool runs_left_setups;
     bool repairs;    /* edited files are written again */
     bool is_restart; /* the host restarts `services`, and changes no file */
     bool has_bakes;  /* the apply has bakes, so the host takes a longer lease */
+    /* The prefixes of secret keys. */
     const char *marks;
     /* The host encrypts the output of a failed command with this public key. */
     struct bytes seal_key;
@@ -44,11 +47,14 @@ struct host_call {
     enum call_role role;
     int64_t turn; /* counts the calls of a plan */
     struct texts services;
-    bool insists;      /* a failing service also takes the version */
+    bool insists;      /* a service takes the version even if it is failing already */
     bool has_baseline; /* false: the host tests its health itself, before it changes a file */
     struct host_health baseline;
-    struct texts doubted; /* failing services of the baseline, which the host judges again first */
-    int64_t tested_revision; /* a canary has seen all puts up to here; 0: this is not needed */
+    /* The failing services of the baseline that the host tests again before it changes a file. */
+    struct texts doubted;
+    /* A canary has tested all puts up to this revision. The host answers CALL_OUTDATED if it has a
+     * newer put. 0 turns this check off. */
+    int64_t tested_revision;
     struct back_delay back;
 
     /* The command changes these while the host holds the version. */
@@ -63,21 +69,23 @@ char *host_call_key(struct texts groups, const char *host);
 struct host_call host_call_parse(struct arena *a, struct bytes text);
 char *host_call_format(const struct host_call *call);
 
-/* With any result after CALL_PASSED, the host has its previous files. */
+/* Each result after CALL_PASSED ends the turn. The host has its previous files by then, unless its
+ * agent is stopping (participant.h). */
 enum call_result {
-    /* The host is at work; it also withdraws a pass with this while a test is repeated. */
+    /* The host is at work. After a pass, this answer withdraws the pass while a failed test is
+     * repeated. */
     CALL_CLAIMED,
     CALL_PASSED,
     CALL_REFUSED,
-    CALL_UNFIT,     /* it could not try the version, or is paused */
-    CALL_BACK,      /* it was called off, or its agent stops */
-    CALL_OUTDATED,  /* it has a put, and no canary has seen this put with the version */
-    CALL_RECOVERED, /* doubted services work again, so it needs a call without their excuse */
+    CALL_UNFIT,     /* the host could not try the version, or is paused */
+    CALL_BACK,      /* the host was called off, or its agent stops */
+    CALL_OUTDATED,  /* the host has a put that no canary has tested with the version */
+    CALL_RECOVERED, /* services in `doubted` work again, so the host needs a new call */
     CALL_RESULTS
 };
 extern const char *const call_result_names[CALL_RESULTS];
 
-/* What a host had when it gave its turn up. The worst comes last. */
+/* Which files a host had when it gave its turn up. The worst case comes last. */
 enum call_parting {
     PARTING_UNKNOWN,   /* its agent does not say */
     PARTING_UNTOUCHED, /* it had not swapped any file */
@@ -88,11 +96,13 @@ enum call_parting {
 
 enum { CALL_GAPS_MAX = 20 };
 
-/* Lists services with a reason for each, such as files that have passed but may not be in
- * effect. */
+/* A list of warnings, each about a service. For example, the new files have passed, but the program
+ * may not have loaded them. */
 struct call_gaps {
     struct texts services, reasons; /* reasons.items[i] belongs to services.items[i] */
-    struct texts closed; /* reasons that no longer count on any host: a job needs a single run */
+    /* Reasons that a run of a job has disproved. A single run is enough, so the command drops these
+     * reasons for all hosts. */
+    struct texts closed;
 };
 
 struct call_answer {
@@ -111,7 +121,7 @@ struct call_answer {
     struct texts setups; /* the services whose setups have begun in this turn */
     struct texts recovered;
     struct call_gaps unproven;
-    struct call_gaps undrained; /* services that have changed while they got requests */
+    struct call_gaps undrained; /* services that have changed without leaving the balancers */
     struct bytes output;        /* the encrypted output of the failed command; may be empty */
 };
 

@@ -1,5 +1,6 @@
-/* A record from a summary shares the texts of its model. Only texts with the model's name in a path
- * are made anew, and only when a reader asks for the lines. */
+/* A record that is made from a summary shares the texts of its model. Only a text with the model's
+ * host name in a path is copied, to replace the name. This happens when a reader first asks for the
+ * lines. */
 #include "host_models.h"
 
 enum { MODELS_MAX = 1000 }; /* limits the memory, since each host may have a pattern of its own */

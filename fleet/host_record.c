@@ -1,7 +1,7 @@
 /* Reads the record of a host, from an agent of any release. A stolen host may write any bytes.
  *
- * "state" has a name that all releases know. "detail" has the exact state, if it differs. The head
- * counts both in the same way, in "states" and "details". */
+ * Some agents write a coarser state into "state", and the exact state into "detail". The head of
+ * their record then counts the services in the same two ways, in "states" and "details". */
 #include "host_record.h"
 
 static json_t *load_object(struct bytes line)
@@ -26,8 +26,8 @@ static struct tally *read_tallies(struct arena *a, json_t *object, size_t n_more
     return items;
 }
 
-/* Older agents count a paused service as edited, and an unhealthy service as down. They give the
- * true state as a "detail". Returns the state under which they count it. */
+/* Returns the coarser state under which an agent that writes "details" counts this state: a paused
+ * service as edited, and an unhealthy service as down. */
 static enum service_state stand_in_for(enum service_state state)
 {
     if (state == SERVICE_PAUSED) {
@@ -36,8 +36,8 @@ static enum service_state stand_in_for(enum service_state state)
     return state == SERVICE_UNHEALTHY ? SERVICE_DOWN : state;
 }
 
-/* Returns the number of services in each state. Services that "details" counts under an exact
- * state are taken from the state that stands in for it. */
+/* Returns the number of services in each state. A service in "details" is also counted under a
+ * coarser state in "states", so it is subtracted there. */
 static struct tallies read_states(struct arena *a, const json_t *head)
 {
     const json_t *details = json_object_get(head, "details");

@@ -37,8 +37,9 @@ struct service_line {
     struct texts more_dests;  /* the paths of its next files */
     int64_t n_unlisted_dests; /* the number of files beyond the room in more_dests */
     const char *from;         /* the group of a service from the store */
-    const char *overrides;    /* services from the store that lose against this local service */
-    /* All its scopes, and the live and the host's own scopes among them. */
+    const char *overrides;    /* the services from the store that this local service overrides */
+    /* `keys` has all scopes of the service: the keys and prefixes that it follows. `live` has the
+     * scopes with live keys, and `own` the scopes that belong to this host alone. */
     struct texts keys, live, own;
     struct texts ignored; /* keys that differ from the signed site */
 
@@ -53,7 +54,7 @@ struct service_line {
     int64_t rendered_revision; /* the revision of the values in the files; 0 if it is unknown */
     /* If the service is not ok, the revision of its last tried values. */
     int64_t tried_revision;
-    bool is_settled;    /* the state is the outcome of `revision`, not a step on the way */
+    bool is_settled;    /* the agent has finished with `revision`, and the state is the result */
     bool is_redefined;  /* the files are not yet those of the newest definition */
     bool is_stale;      /* rendered from saved values, without the store */
     bool has_journal;   /* `decree why` gets the journal of its unit */
@@ -61,8 +62,9 @@ struct service_line {
     /* The service is not ok, but its files have the live keys, or the own keys, of `revision`. */
     bool has_live, has_own;
 
-    /* A service that is ok with all known changes counts the keys below each prefix, such as
-     * "/web/", and each single key that it may read. Without counts, `items` is NULL. */
+    /* The number of keys below each prefix of the service, such as "/web/", and for each single key
+     * that it may read. Only a service that is ok and has all known changes reports these counts;
+     * otherwise `items` is NULL. */
     struct tallies key_counts;
 
     /* These times are milliseconds since 1970, or 0 if unknown. success_ms is when the service
@@ -73,7 +75,7 @@ struct service_line {
 
     /* Commands fill these members, and the agent never does. */
     bool is_behind;         /* it is ok, but the store has newer keys */
-    const char *apart_from; /* a host with this service in another cohort */
+    const char *apart_from; /* a host that has this service, but in a different cohort */
 };
 
 #define LEFT_SETUP_TEXT                                                                            \
@@ -99,15 +101,18 @@ struct host_head {
     int64_t site_revision; /* the revision at which the agent has last read the site */
     /* The serial of the host's site while the store has an older site; else 0. */
     int64_t held_serial;
-    enum pin_result pin;      /* its verdict on the site in the store */
-    bool has_unpinned_groups; /* the store gives it further groups, which it leaves out */
-    bool has_failed_version;  /* it keeps its previous files until it is asked to try again */
+    enum pin_result pin;      /* whether the host's pin accepts the site in the store */
+    bool has_unpinned_groups; /* the host ignores groups that its pin does not list */
+    /* The host has failed the live version, and keeps its previous files until it is asked to try
+     * again. */
+    bool has_failed_version;
     /* The last order to pause or unpause; is_set is false once the pause has expired. */
     struct operator_hold pause;
     bool is_pausing; /* the host is paused, but a reload or a rollback is still under way */
     struct host_setup setup;
-    struct texts left_setups; /* services whose setups a rollback or a failed apply has left */
-    struct hazards hazards;   /* the exposed secrets in the files of its site */
+    /* Services with a setup that a rollback or a failed apply postponed. */
+    struct texts left_setups;
+    struct hazards hazards; /* the exposed secrets in the files of its site */
 };
 
 /* The lines of a record. A host with thousands of services may not list them all. */
@@ -153,8 +158,8 @@ struct host_record *host_record_free(struct host_record *r);
 /* Returns the lines of the services; r may be NULL. The first call parses them, and they live
  * until they are dropped or the record is freed. */
 struct service_lines host_record_lines(const struct host_record *r);
-/* Frees the parsed lines, with the marks of commands in them. They take more room than their text.
- * NULL is accepted. */
+/* Frees the parsed lines, which take more memory than their text. Members that a command has set in
+ * them, such as is_behind, are lost. r may be NULL. */
 void host_record_drop_lines(struct host_record *r);
 /* These parse a single line, for a reader with limited time. They return false unless the line
  * is a JSON object. */
@@ -165,7 +170,8 @@ bool service_line_parse(struct arena *a, struct bytes line, struct service_line 
 const struct service_line *host_record_service(const struct host_record *r, const char *name);
 /* Returns whether the host has services, and all are ok. It reads only the head. r may be NULL. */
 bool host_record_is_ok(const struct host_record *r);
-/* As host_record_service, but NULL if all services of the host are ok. That parses no line. */
+/* Like host_record_service, but returns NULL without parsing any line if all services of the host
+ * are ok. */
 const struct service_line *host_record_service_if_troubled(
     const struct host_record *r, const char *name);
 /* Returns the tally with this name, or NULL. */
@@ -176,8 +182,8 @@ enum host_state service_line_coarse(const struct service_line *s);
 /* Returns whether the service has installed its newest files. This is also true if it is down or
  * edited. */
 bool service_line_has_newest_files(const struct service_line *s);
-/* The first service with the worst coarse state, which is the state of a living host. NULL if all
- * services are ok. */
+/* Returns the first service with the worst coarse state, or NULL if all services are ok. While the
+ * agent runs, this state is also the state of the host. */
 const struct service_line *host_record_worst(const struct host_record *r);
 
 /* ---- for -o json ---- */
@@ -188,8 +194,9 @@ json_t *host_record_json(const struct host_record *r);
 
 /* ---- writing ---- */
 
-/* Room for several thousand services, far below the store's limit for a request. A command does
- * not wait for the services that have found no room. */
+/* This size has room for several thousand services, and is far below the store's limit for a
+ * request. The head counts all services, but lines beyond this size are left out, and a command
+ * does not wait for their services. */
 enum { HOST_RECORD_BYTES_MAX = 512 * 1024 };
 
 /* Start with {0}, add the services, then take the text. */

@@ -1,8 +1,9 @@
 /* The pattern is the text of the record, without the values of some fields, and with a NUL for the
  * host's name in each path. So it covers the fields of later releases too, and needs no parser.
  *
- * These rules are a format: a reader trusts a record for other hosts only if it finds the same
- * digest as they do. The status page has them in summaries.js. */
+ * Agents and readers must compute the same digest, since a reader uses a record as a model only for
+ * hosts that report its digest. So treat these rules as a stored format. The status page repeats
+ * them in summaries.js. */
 #include "host_summary.h"
 
 #include <ctype.h>

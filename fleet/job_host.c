@@ -1,4 +1,5 @@
-/* A record has the same three parts as the keys of a shared job, so job_status_now judges both. */
+/* A host's record has a schedule, runs and a holder, just like the keys of a job that runs on a
+ * single host. So job_status_now judges both. */
 #include "job_host.h"
 
 #include "alloc.h"

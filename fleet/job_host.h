@@ -1,15 +1,16 @@
 /* A job with hosts = all runs on each host, so each host needs a record of its own. It has the
- * fields of a schedule, the last runs in "runs", and in "holder" the token of the run in
- * progress. For example, a nightly cleanup can be ok on web1 and failed on web2.
+ * fields of a schedule, the last runs in "runs", and in "holder" the token of the run in progress.
+ * For example, a nightly cleanup can be ok on web1 and failed on web2.
  *
- * The key has a lease of the host's agent, so it ends however the host leaves. The shared schedule
- * of such a job is suspended, and readers skip it while the job has a record of any host. */
+ * The key has a lease of the host's agent, so it disappears with the agent, even after a crash. The
+ * shared schedule of such a job is suspended, and readers skip it while the job has a record of any
+ * host. */
 #ifndef DECREE_FLEET_JOB_HOST_H
 #define DECREE_FLEET_JOB_HOST_H
 
 #include "job_record.h"
 
-enum { JOB_HOST_RUNS_MAX = 5 }; /* `decree status` reads the records of all hosts */
+enum { JOB_HOST_RUNS_MAX = 5 }; /* few, since `decree status` reads the runs of all hosts */
 
 struct job_host {
     struct job_schedule schedule;

@@ -1,5 +1,5 @@
-/* No run reports a missed slot. It follows from the time since the newest run. Any host of a job
- * may write any numbers, so nothing here can overflow. */
+/* Nothing is written when a job misses a slot, so the missed slots are computed from the time since
+ * the newest run. Any host of a job may write any numbers, so the arithmetic must not overflow. */
 #include "job_record.h"
 
 const char *const job_state_names[JOB_STATES] = {
@@ -115,7 +115,8 @@ static bool have_same_host(const json_t *a, const json_t *b)
     return json_equal(json_object_get(a, "host"), json_object_get(b, "host")) != 0;
 }
 
-/* A missing program is a fault of a single host, so the success of another host does not end it. */
+/* A command that cannot start is a fault of a single host. So a success on another host does not
+ * end such a failure. */
 int64_t job_failing_since_ms(const json_t *runs)
 {
     const json_t *newest = json_array_get(runs, 0);

@@ -1,6 +1,7 @@
-/* A condition can take a job from some hosts only, and no host knows the timers of the other hosts.
- * So a host suspends the schedule when it loses its timer, and any host with a timer activates it
- * again at its next review. A suspension counts only after the time for these reviews. */
+/* A condition in a service file can remove a job from some hosts only, and no host knows whether
+ * other hosts still have the job's timer. So a host suspends the schedule when it loses its timer,
+ * and any host with a timer activates it again at its next review. A suspension takes effect only
+ * after SUSPEND_DELAY_MS, when all hosts have had a review. */
 #include "job_schedule.h"
 
 #include <stdio.h>

@@ -37,20 +37,24 @@ struct job_schedule job_schedule_begin(const char *on, int64_t now_ms, int64_t n
 
 /* ---- for `decree once` ---- */
 
-/* Returns whether the holder of the job's lock must run the command: the due time has come, or
- * the newest run was cut short. `run` is the newest run, or NULL. */
+/* Returns whether the holder of the job's lock must run the command: the due time has come, or the
+ * newest run was cut short. `run` is the newest run, or NULL.
+ *
+ * A run from before since_ms is not repeated. A suspension takes effect only after 90 s, so that a
+ * host that still has the timer can undo it. A schedule that was written more than an hour in the
+ * future comes from a wrong clock, and is due at once. */
 bool job_schedule_is_due(const struct job_schedule *s, const json_t *run, int64_t now_ms);
 /* Moves the due time on when a run starts. next_ms is the first due time after now_ms. */
 void job_schedule_advance(struct job_schedule *s, int64_t now_ms, int64_t next_ms);
 
 /* ---- for agents ---- */
 
-/* A section [job] on a host. */
+/* The state of a section [job] on this host. A *review* compares it with the stored schedule. */
 struct job_timer {
     enum job_mode mode;
-    char on[JOB_CALENDAR_SIZE]; /* empty unless it is active */
+    char on[JOB_CALENDAR_SIZE]; /* the calendar; empty unless the timer is active */
     bool was_active; /* the timer was active at some time since the last settled review */
-    bool is_changed; /* its mode or its calendar has changed since this review */
+    bool is_changed; /* its mode or its calendar has changed since the last settled review */
     bool is_settled; /* the host knows the live version, and is not testing a change */
 };
 
@@ -60,7 +64,11 @@ enum job_review {
     JOB_BEGIN,    /* job_schedule_begin replaces it */
 };
 
-/* Returns how the agent must change the stored schedule so that it agrees with the host's timer. */
+/* Returns how the agent must change the stored schedule so that it agrees with the host's timer.
+ *
+ * An active timer creates a missing schedule at once; all other changes wait for is_settled. Only a
+ * changed timer replaces the calendar of an active schedule. A host suspends or removes an active
+ * schedule only if its own timer was active. An active timer activates the schedule again. */
 enum job_review job_schedule_review(const struct job_schedule *s, const struct job_timer *timer);
 
 #endif

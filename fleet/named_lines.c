@@ -1,5 +1,6 @@
-/* These readers never fail. A parser formats its result again, and compares it with the input. So
- * each meaning has a single text, and an unknown line is an error. */
+/* These readers never fail. Instead, the parser of a statement or a pin formats its result again,
+ * and rejects the input unless both texts are equal. So each meaning has a single text, and an
+ * unknown line is an error. */
 #include "named_lines.h"
 
 void pairs_add(struct arena *a, struct pairs *p, const char *key, const char *value)

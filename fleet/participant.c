@@ -71,9 +71,9 @@ static enum call_parting parting_of(const struct participant *p, const struct pa
     return PARTING_PASSED;
 }
 
-/* Returns how long a host without the command waits before it rolls back, so that the waves do
- * not restart together. It waits for the earlier waves, and once more for the duration of its
- * own installation, since a wave may be in progress. */
+/* Returns how long a host without the command waits before it rolls back, so that the waves do not
+ * restart together. It waits for the restarts of the earlier batches. It adds the duration of its
+ * own installation, since another batch may be in the middle of a restart. */
 static uint64_t back_delay_ms(const struct participant *p, const struct participant_facts *f)
 {
     const struct back_delay back = f->call->back;
@@ -114,8 +114,8 @@ static bool awaits_rest(const struct participant *p, const struct participant_fa
 }
 
 /* Returns whether a stopping agent leaves the new files to its successor. All agents may stop
- * together, as in an upgrade, and must not restart all services at once. So only the first wave
- * rolls back then. */
+ * together, as in an upgrade, and must not restart all services at once. So of the hosts with a
+ * pace, only the first batch rolls back. */
 static bool must_leave_files(const struct participant *p, const struct participant_facts *f)
 {
     if (!f->is_stopping || f->call->back.wave <= 1 || p->state < PARTICIPANT_SETTLING) {
@@ -218,8 +218,8 @@ static uint64_t longest_sweep_interval_ms(
     return MIN(MAX(share_ms, (uint64_t)SWEEP_MAX_MS), (uint64_t)SWEEP_BAKE_MAX_MS);
 }
 
-/* A failure takes a whole timeout and a rollback. Nothing may be written meanwhile, so the host
- * takes its pass back at the first doubt. */
+/* A failing test becomes a refusal only after its whole timeout and a rollback. The command must
+ * not write the version meanwhile, so the host withdraws its pass at the first failed run. */
 static enum participant_work step_holding(struct participant *p, const struct participant_facts *f)
 {
     const enum call_result result = f->health == HEALTH_FAILING ? CALL_CLAIMED : CALL_PASSED;

@@ -6,15 +6,33 @@
  *                +-----------+------------+-------------+-----------+---> RETURNING <-----+   v
  *                                                                                     COMMITTING
  *
- * The host has claimed its call. It reads the proposal, and halts the changed services. All of them
- * stage and check their files, and only then all swap, reload and verify. After a pause, the host
- * tests all its services and a new connection to the store, and answers CALL_PASSED. It holds the
- * version, and keeps testing, until the version is written.
+ * The host has claimed its call. It reads the proposal, and *borrows* the changed services: it
+ * halts their cycles, and waits until they are at rest. All of them stage and check their files,
+ * and only then all swap, reload and verify. After settle_ms, the host tests all its services and a
+ * new connection to the store, and answers CALL_PASSED. It tests and answers again whenever `round`
+ * in the call changes. When the version is written, the host keeps the new files, and finishes once
+ * the agent has read the version.
  *
- * In each other case all services get their previous files back. They do so at once after a
- * failure, a call-off, a pause or a stop of the agent. Without the command or the store, a host
- * with a pace first waits for the earlier waves. A stopping agent cannot wait, so it leaves such
- * files to its successor.
+ * While it holds the version, a changed host also tests its services unasked, in *sweeps*. The
+ * pause between sweeps begins at 1 s, and doubles up to 5 s. In an apply with bakes, it grows to a
+ * tenth of the time since the swap, up to 30 s. At the first failed run, the host withdraws its
+ * pass with CALL_CLAIMED. It answers CALL_PASSED if the test recovers. If the test fails for good,
+ * the host rolls back, and then answers CALL_REFUSED.
+ *
+ * The host gives its turn up before it touches a file in these cases:
+ *
+ * - A put is newer than tested_revision in the call (CALL_OUTDATED).
+ * - A service in `doubted` works again (CALL_RECOVERED).
+ * - Its services are still busy with another change after 30 s (CALL_UNFIT).
+ *
+ * After a failure, a call-off, a pause or a stop of the agent, all services get their previous
+ * files back at once. If the plan ends without a write, or the host loses the store, the host rolls
+ * back too. But hosts with a pace (back.wave > 0 in the call) must not restart together, so they
+ * first wait for back.ms plus the time that their own installation took. After a loss of the store,
+ * they add back.wave times turn_renew_ms. The wait is at most 24 hours.
+ *
+ * A stopping agent cannot wait. So if back.wave is above 1 and the new files are installed and not
+ * failing, it leaves them to the next agent. A stopping agent answers CALL_BACK at once.
  *
  * Canaries, the hosts of waves and late hosts differ only in their calls. A witness has no changed
  * service. */
@@ -25,9 +43,11 @@
 
 enum {
     TURN_LEASE_S = 20, /* without the store for so long, a host gives the version up */
-    /* The lease is renewed so often, so hosts notice a lost store up to this time apart. */
+    /* The interval between renewals of the lease. Hosts notice a lost store up to this time
+     * apart. */
     TURN_RENEW_MS = 4000,
-    /* With bakes, an apply outlasts two minutes without the command or the store. */
+    /* An apply with bakes takes long, and should survive two minutes without the command or the
+     * store. So it has a longer lease. */
     BAKE_LEASE_S = 150,
     BAKE_RENEW_MS = 25 * 1000,
 };
@@ -116,10 +136,10 @@ enum participant_work {
     PARTICIPANT_COMMIT,
     PARTICIPANT_ROLL_BACK,
     PARTICIPANT_LEAVE,  /* the files and their checkpoints stay for the next agent */
-    PARTICIPANT_FINISH, /* give the services back, and forget the call */
+    PARTICIPANT_FINISH, /* let the halted services go on, and forget the call */
 };
 
-/* Begin with {0}. The shell reads the members. */
+/* Begin with {0}. The caller may read the members. */
 struct participant {
     enum participant_state state;
     enum call_result result; /* the result in the last answer, or in the next */

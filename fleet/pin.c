@@ -146,8 +146,8 @@ struct pin pin_offered(const struct statement *s, const struct statements *histo
 
 /* ---- the verdict ---- */
 
-/* A host that is pinned to no group never ignores new groups, since it would then read no
- * history of signers. */
+/* A host reads the history of signers through its groups. So a host that is pinned to no group must
+ * not ignore new groups, or it would never read this history. */
 bool pin_lacks_groups(struct texts pinned, struct texts stored)
 {
     size_t n_found = 0;

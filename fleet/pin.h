@@ -16,7 +16,9 @@ struct pin {
     const char *host; /* the name of the host; "" for the pin in a token */
     struct texts groups;
     struct pairs signers;
-    int64_t token_serial;  /* the time of its token, or 0; earlier statements change no signer */
+    /* The time of the token with which the host has joined, or 0. Only a statement with a higher
+     * serial changes the signers. */
+    int64_t token_serial;
     int64_t serial;        /* the serial of the host's newest accepted statement */
     const char *statement; /* the digest of this statement; may be "" */
 };
@@ -27,13 +29,14 @@ void pin_format(const struct pin *p, struct strbuf *out);
  * bytes. */
 struct pin pin_parse(struct arena *a, struct bytes text);
 
-/* A pin with the signers of this statement, and without host and groups. PIN_NONE for a statement
- * without signers. */
+/* Returns a pin with the signers of this statement, and without host and groups. Its state is
+ * PIN_NONE if the statement names no signers. */
 struct pin pin_of_statement(const struct statement *s);
 /* Returns the pin after each change of signers in the history that a trusted signer has signed. */
 struct pin pin_follow(struct pin p, const struct statements *history);
-/* Like pin_of_statement, but the statement of a rollback names no signers, so it gets them from
- * the history before it. These signers rest on the store's word alone. */
+/* Like pin_of_statement, but the statement of a rollback names no signers, so it gets them from the
+ * history before it. Nothing proves that the store shows the true history, so the caller trusts the
+ * store for these signers. */
 struct pin pin_offered(const struct statement *s, const struct statements *history);
 
 /* Returns whether the store has only added groups. The host then goes on with the pinned groups. */
@@ -42,7 +45,9 @@ bool pin_lacks_groups(struct texts pinned, struct texts stored);
 /* What the store shows a host. */
 struct pin_offer {
     const char *host;
-    struct pairs bundles; /* each of its groups in their order, with a digest; "": it is empty */
+    /* The groups of the host in their order, each with the digest of its bundle, or with "" for an
+     * empty bundle. */
+    struct pairs bundles;
     struct statements history, written, proposed;
     int64_t plan_time_ms; /* the host's clock in a plan; 0: the offer is no plan */
 };
@@ -81,7 +86,12 @@ struct pin_verdict {
 };
 
 /* Returns whether the host may take the offer, and its pin afterwards. A plan never changes the
- * pin. */
+ * pin.
+ *
+ * A statement is PIN_OLDER if its serial is below the pin's, or if a different statement with the
+ * same serial was accepted. A proposal is PIN_AHEAD if its serial is more than SERIAL_AHEAD_MS_MAX
+ * ahead of the host's clock, unless the pin is so far ahead too. A written statement is never
+ * compared with the clock. */
 struct pin_verdict pin_judge(struct pin p, const struct pin_offer *offer);
 
 #endif

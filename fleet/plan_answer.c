@@ -8,7 +8,9 @@ enum {
     ANSWER_BYTES_MAX = 256 * 1024, /* with its diffs, an answer fits into a request */
     /* ANSWER_BYTES_MAX has no room for so many lines, so no valid answer has more. */
     LINES_MAX = 5000,
-    DRIFT_BYTES_MAX = 64 * 1024, /* a larger answer only counts further drift, to leave room */
+    /* Beyond this size, an answer counts drifted files without naming them, to leave room for the
+     * other services. */
+    DRIFT_BYTES_MAX = 64 * 1024,
 };
 
 const char *const plan_result_names[PLAN_RESULTS] = {

@@ -1,7 +1,7 @@
-/* Before a change is written, each host renders it and runs its checks. This is the host's
- * answer, below PLAN_ANSWERS, with a line for each service that would change. For example, web1
- * answers that nginx would get one new file, and that its check has passed. An answer to `decree
- * why` has the same place. No answer contains values.
+/* Before a change is written, each host renders it and runs its checks. This is the host's answer,
+ * below PLAN_ANSWERS, with a line for each service that would change. For example, web1 answers
+ * that nginx would get one new file, and that its check has passed. An answer to `decree why` is
+ * stored under the same key. No answer contains values.
  *
  * Parsers accept any text, and the caller frees each returned text or JSON. */
 #ifndef DECREE_FLEET_PLAN_ANSWER_H
@@ -34,30 +34,31 @@ static inline bool plan_result_agrees(enum plan_result result)
  * change may not be at fault. */
 enum plan_control { PLAN_CONTROL_NONE, PLAN_CONTROL_PASSED, PLAN_CONTROL_FAILED };
 
-/* What an apply needs to know of a service from the store. */
+/* The facts about a changed service from which an apply chooses its canaries, batches and waits. */
 struct plan_canary {
-    const char *group; /* NULL: the service cannot be a canary, or its agent knows none */
+    const char *group; /* the group of the service; NULL if the service cannot have a canary */
     const char *order; /* the label `order` of the service on this host */
     int64_t branches;  /* a digest of the branches taken in its templates, never of values */
     int64_t settle_ms, drain_ms;
-    const char *instance; /* the announced name that it drains; or "" */
+    const char *instance; /* the name of the announced instance that the service drains; or "" */
     bool drains_host;     /* it has `drain` without `announce` */
-    struct amount pace;   /* so many hosts take it at a time; 0: all */
+    struct amount pace;   /* how many hosts may change at a time; 0: all */
     bool restarts;        /* its reload restarts the program */
     bool is_unstarted;    /* the host has the service, but has never had working files */
     bool has_own_change;  /* it reads a changed key that no other host has */
     bool is_prepared;     /* a failed apply has run a setup of the service on this host */
     bool is_exempt;       /* the service has rollout = all, and so needs no canary */
+    /* A file would lose more lines than shrink_max allows. */
     bool is_shrunk;
 };
 
 /* How a file of the host differs from the site, other than by the proposed change. */
 enum drift_kind {
     DRIFT_DIFFERS, /* it was made or edited by hand, and is replaced or removed */
-    DRIFT_MISSING, /* the host has the other files of a new service already */
+    DRIFT_MISSING, /* the file is missing, but the other files of a new service exist */
     DRIFT_KEEP,    /* it was edited, and stays */
     DRIFT_RESTORE, /* an original or an edit comes back */
-    DRIFT_EXTRA,   /* it lies in a tree, but no service has it */
+    DRIFT_EXTRA,   /* the file lies in the directory of a tree, but belongs to no service */
     DRIFT_KINDS
 };
 extern const char *const drift_kind_names[DRIFT_KINDS];
@@ -98,11 +99,11 @@ struct plan_line {
     enum plan_control control;
     enum plan_setup setup;
     const char *reload;
-    bool is_compared;   /* the next four members are known */
-    struct texts files; /* the first of the changed files */
+    bool is_compared;   /* `files`, n_files, n_added and n_removed are valid */
+    struct texts files; /* the changed files; a long list is cut */
     int64_t n_files, n_added, n_removed;
     struct bytes diff_key; /* the key of the diff below PLAN_DIFFS; may be empty */
-    bool is_diff_sealed;   /* see SITE_PROPOSED_READER */
+    bool is_diff_sealed;   /* the diff is encrypted for the command; see SITE_PROPOSED_READER */
     bool is_undecided;     /* its check reads no changed file, and fails with the present files */
     bool is_edit;          /* the files differ only because somebody has edited them */
     struct texts warnings;
@@ -134,7 +135,9 @@ struct plan_answer {
     bool is_returning; /* the checks wait for the rollback of an earlier apply */
     struct host_health health;
     bool is_to_why;
-    struct bytes output_key; /* for `decree why`: below PLAN_DIFFS; or empty, with a note */
+    /* For `decree why`: the key below PLAN_DIFFS with the output. If it is empty, `note` says
+     * why. */
+    struct bytes output_key;
     const char *note;
     struct arena memory;
 };

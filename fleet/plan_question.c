@@ -87,8 +87,9 @@ static void write_why(const struct why_request *why, json_t *json)
     (void)json_object_set_new(json, "why", fields);
 }
 
-/* Older programs need these fields. Without them, their agents overwrite edits by hand, their
- * `decree why` waits for the end of the plan, and both take a running apply for a mere plan. */
+/* Agents and commands of another release may need these fields. Without "keeps_edits", such an
+ * agent overwrites edits by hand. Without "takes_why", its `decree why` waits for the end of the
+ * plan. Without "canaries", both mistake a running apply for a mere plan. */
 static void add_fields_for_previous_release(const struct plan_question *q, json_t *json)
 {
     field_set_flag(json, "keeps_edits", true);

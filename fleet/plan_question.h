@@ -1,7 +1,7 @@
-/* A command asks all hosts about a change by writing a single key, PLAN_OPEN (plan_keys.h). This
- * is its value. For example, it says that the group web has a proposed bundle, and that web1
- * shall send its diffs. Each user with the permission for plans can write it, so nothing in it
- * makes a host run a new command or install a file. The texts of a reader lie in its arena. */
+/* A command asks all hosts about a change by writing a single key, PLAN_OPEN (plan_keys.h). This is
+ * its value. For example, it says that the group web has a proposed bundle, and that web1 shall
+ * send its diffs. Each user with the permission for plans can write it, so nothing in it makes a
+ * host run a new command or install a file. The parser copies all texts into the arena. */
 #ifndef DECREE_FLEET_PLAN_QUESTION_H
 #define DECREE_FLEET_PLAN_QUESTION_H
 
@@ -20,9 +20,9 @@ struct why_request {
     } run;
 };
 
-/* An apply after its checks. Hosts may hold its version. */
+/* Describes an apply that has finished its checks, so hosts may have the files of its version. */
 struct running_apply {
-    int64_t version; /* 0: the plan is no such apply */
+    int64_t version; /* the number of the proposed version; 0 if no apply has come so far */
     const char *author;
 };
 
@@ -38,25 +38,28 @@ struct plan_question {
     bool has_site;             /* the plan proposes bundles */
     bool names_groups;         /* only the groups in `groups` have proposed bundles */
     struct texts groups;
-    bool joins; /* a host that is about to join the group of its "trial" counts as being in it */
+    /* A host that is about to be added to a group answers as if it were in the group already. */
+    bool joins;
     bool wants_edits;    /* all services of the site also answer for files edited by hand */
     const char *restart; /* only this service checks its present files; may be NULL or "" */
     bool retries;        /* the failed hosts of the current version answer too */
-    bool runs_setups;    /* the site is unchanged: services whose setup was left answer too */
+    bool runs_setups;    /* the site is unchanged, and services with a postponed setup answer too */
 
     /* These members describe the work of the hosts. */
     const char *diff_host; /* this host sends diffs; may be NULL or "" */
     const char *marks;     /* the prefixes of secret keys */
     bool wants_control;    /* in an apply: a failed check runs again with the current files */
-    bool wants_hazards;   /* hosts report hazards as fields; otherwise they send them as warnings */
-    bool wants_progress;  /* a host with slow checks reports its progress */
-    bool is_patient;      /* such a host may report its progress less often */
-    bool has_calls;       /* calls follow, so a host tests its health and keeps the proposal */
-    bool tries_refused;   /* an earlier refusal of the same files does not fail the plan */
-    bool is_revert;       /* the plan is for a rollback, so no guard of a new version applies */
-    bool is_unchecked;    /* no check runs */
-    bool may_ignore_keys; /* signing may begin for a key that differs from the site */
-    int64_t reverts_to;   /* as in struct version_place */
+    bool wants_hazards;  /* hosts report hazards as fields; otherwise they send them as warnings */
+    bool wants_progress; /* a host with slow checks reports its progress */
+    bool is_patient;     /* a host with slow checks may report its progress less often */
+    bool has_calls;      /* calls follow, so a host tests its health and keeps the proposal */
+    bool tries_refused;  /* an earlier refusal of the same files does not fail the plan */
+    bool is_revert;      /* the plan is for a rollback, so no guard of a new version applies */
+    bool is_unchecked;   /* no check runs */
+    /* In a signed site, a service ignores a key that differs from the site. With this flag, the
+     * plan does not fail if the service would begin to ignore such a key. */
+    bool may_ignore_keys;
+    int64_t reverts_to;    /* as in struct version_place */
     int64_t reverts_until; /* as in struct version_place */
     bool repairs;          /* edited files are written again */
 

@@ -1,4 +1,5 @@
-/* A twin gets only the fields that are named for it, so a new private field stays private. */
+/* The public twin of a version's record gets only the fields on a fixed list, so a new field stays
+ * private by default. */
 #include "public_record.h"
 
 #include <fnmatch.h>

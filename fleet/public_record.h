@@ -1,5 +1,5 @@
-/* The records of versions have digests of secrets, and lie beside the site's files. So people who
- * may only look get a second, public record of each apply, rollback and restart.
+/* The records of versions have digests of secrets, and lie beside the site's files. So users with
+ * the role `_read` get a second, public record of each apply, rollback and restart.
  *
  * Each key of the table below has a twin at the same path below SITE_HISTORY, and the same txn
  * writes or deletes both. For example, SITE_KEYS "versions/log/0000000007" has the twin

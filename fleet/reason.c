@@ -1,11 +1,11 @@
-/* A line has the sentence, which all releases show, and the facts as fields. A host's record
- * of a refusal keeps only the sentence:
+/* A stored reason has a sentence for people, and its facts as fields. But a saved refusal keeps
+ * only the sentence, so the facts must sometimes be parsed from these forms:
  *
  *     CAUSE; see PATH on HOST, or run decree why
  *     left out NAME, NAME and more (NAME: CAUSE)
  *
  * This file is the only reader of these sentences. A name may contain ", " and " (", and the list
- * may be cut. So an unclear list counts as cut. */
+ * may be cut. So a list that cannot be parsed with certainty counts as incomplete (is_cut). */
 #include "reason.h"
 
 #include "buf.h"

@@ -15,10 +15,10 @@ struct reason {
     const char *output_path; /* on the host: the output of the failed command, for `decree why` */
     struct texts left_out;   /* the names of a set with on_error = skip that have failed */
     bool is_cut;             /* left_out may be incomplete */
-    bool is_host_defect;     /* such as a full disk: other files would fail too */
-    bool is_left_down;       /* the program has not worked since a failed apply */
-    bool is_kept_edit;       /* a change has spared or restored exactly these edits */
-    const char *unit; /* the unit of systemd that has failed, or NULL; it stays on the host */
+    bool is_host_defect; /* the host is at fault, as with a full disk, and any files would fail */
+    bool is_left_down;   /* the program has not worked since a failed apply */
+    bool is_kept_edit;   /* the files differ only by edits that a change has kept or restored */
+    const char *unit;    /* the failed unit of systemd, or NULL; it is not written to the store */
 };
 
 /* Returns the cause with the place of the command's output, which the caller frees. If `host` is

@@ -65,7 +65,8 @@ void rollout_proofs_add(struct rollout_proofs *p, int64_t digest)
     p->list[p->n++] = digest;
 }
 
-/* Returns a refusal of the last version for a record without keys. It holds back each key. */
+/* Returns a refusal of the last version that holds back all keys. It is used when the record does
+ * not say which keys were refused. */
 static struct rollout_turn hold_all(const struct rollout_record *r)
 {
     return (struct rollout_turn){r->host, {.version = r->last, .has_more = true}};

@@ -9,17 +9,18 @@
 #include "service_state.h"
 
 /* The state of the keys of a cohort, without live keys. Hosts see the same state at different
- * revisions, so the newest key and the number of keys identify it: a put raises the first, and a
- * deletion lowers the second. */
+ * revisions, so the newest key and the number of keys identify it: a put raises `newest`, and a
+ * deletion lowers n_keys. */
 struct rollout_version {
-    int64_t revision; /* at which the store had these values; 0: no version */
+    int64_t revision; /* a revision at which the store had these values; 0: no version */
     int64_t newest;   /* the highest mod_revision */
     int64_t n_keys;
 };
 
 enum {
     ROLLOUT_TEXT_MAX = 256, /* has room for a full host name */
-    /* A record lists so many keys of a change, since each waiting host reads it. */
+    /* A record lists at most so many keys of a change. It must stay small, since each waiting host
+     * reads it. */
     ROLLOUT_KEYS_MAX = 64,
 };
 
@@ -31,24 +32,29 @@ struct rollout_text {
 struct rollout_key {
     int64_t id;           /* the result of rollout_key_id */
     int64_t mod_revision; /* for a deleted key, this is minus its last mod_revision */
-    bool is_blind;        /* as in struct input: the host does not prove this key */
+    /* Another value of the key would give this host the same files, so its success does not test
+     * the value. */
+    bool is_blind;
 };
 
 /* The shared keys that a host would change. It has no values, and no digests of values. */
 struct rollout_change {
     struct rollout_version version;
-    int64_t definition; /* as in struct inputs */
+    int64_t definition; /* a digest of the templates and of the shared scopes */
     /* A digest of names and revisions of all shared keys that the render has used, changed or not.
      * Hosts with equal stamps make the same use of the same values. */
     int64_t stamp;
-    int64_t extras; /* as in struct inputs if the change has an extra key; else 0 */
+    /* If the change has a key that only some hosts of the rollout follow, this is a digest of the
+     * scopes with such keys (agent/rollout/inputs.h). Otherwise it is 0. */
+    int64_t extras;
     struct rollout_key keys[ROLLOUT_KEYS_MAX];
     size_t n_keys;
     bool has_more; /* the change has more keys than `keys` has room for */
     /* The templates or the scopes are new, or the values of the files are unknown. */
     bool has_new_templates;
-    bool is_personal;          /* as in struct rollout_render */
-    bool is_vague;             /* some keys may have no effect on this host, so it proves nothing */
+    bool is_personal; /* the render has used inputs that may differ between hosts */
+    /* It is unknown which keys affect the files of this host, so its success tests none of them. */
+    bool is_vague;
     struct rollout_text names; /* the names of the first keys, for people */
 };
 
@@ -100,7 +106,8 @@ struct rollout_record {
 
     struct rollout_turn trial; /* the canary at work */
     struct rollout_turn lost;  /* this canary has vanished before its verdict */
-    struct rollout_turn hold;  /* the refusal; after an abort, the aborted change */
+    /* The refused change and its canary; after an abort, the aborted change. */
+    struct rollout_turn hold;
     enum rollout_cause cause;
     int64_t n_refusals;         /* how often canaries have refused the same keys */
     struct rollout_text reason; /* see rollout_reason_make */
@@ -123,7 +130,8 @@ static inline bool rollout_record_is_open(const struct rollout_record *r)
 bool rollout_proofs_have(const struct rollout_proofs *p, int64_t digest);
 void rollout_proofs_add(struct rollout_proofs *p, int64_t digest);
 
-/* A record as the store has it: no agent has obeyed its order yet. */
+/* A record exactly as it is stored. An operator's order shows in `state` and is_retried, and is not
+ * yet carried out in `record`. */
 struct rollout_entry {
     struct rollout_record record; /* `order` is ROLLOUT_NO_ORDER */
     struct rollout_text service;
@@ -148,8 +156,8 @@ struct rollout_record rollout_record_parse(struct bytes text, int64_t mod_revisi
 /* Returns the text to store, which the caller frees. */
 char *rollout_record_format(const struct rollout_record *r, const char *service);
 
-/* The reason of a refusal is "STATE: sentence". The second function gives SERVICE_UNKNOWN for any
- * other reason; *ret_sentence lies within it. */
+/* The reason of a refusal has the form "STATE: sentence". rollout_reason_split returns the state,
+ * or SERVICE_UNKNOWN for any other form. *ret_sentence points into `reason`. */
 struct rollout_text rollout_reason_make(enum service_state state, const char *sentence);
 enum service_state rollout_reason_split(const char *reason, const char **ret_sentence);
 

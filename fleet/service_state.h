@@ -22,9 +22,9 @@ enum host_state {
 extern const char *const host_state_names[HOST_STATES];
 
 enum service_trait {
-    TRAIT_CURRENT = 1, /* the files are as the store wants them: a single run has done its work */
-    TRAIT_WORKS = 2,   /* the service runs, and has refused nothing as a whole */
-    TRAIT_PENDING = 4, /* a step on the way, not an outcome */
+    TRAIT_CURRENT = 1, /* the files are up to date, so a run with --once has done its work */
+    TRAIT_WORKS = 2,   /* the program runs, and at most single files were not updated */
+    TRAIT_PENDING = 4, /* the agent is still at work, and another state will follow */
     TRAIT_REFUSAL = 8, /* a command has failed with the new files; the previous files are live */
 };
 

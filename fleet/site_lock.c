@@ -3,8 +3,8 @@
 
 enum {
     BRIEF_MS = 40 * 1000,
-    /* An ended apply takes its permissions back within this time. A frozen command would take
-     * longer, and a rollback is urgent. */
+    /* How long a rollback waits for the lock after it has ended an apply. The command of this apply
+     * needs some time to take its permissions back. But it may hang, and a rollback is urgent. */
     GIVE_WAY_MS = 3000,
 };
 

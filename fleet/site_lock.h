@@ -1,8 +1,8 @@
 /* Decides what a command does next to get the lock of the site. Pure: cli/plans/plan_queue.c reads
  * the facts and does the work, and tests/fleet does so in a simulation.
  *
- * Permissions are no keys, so no transaction guards them. Suppose that a plan lends the group web a
- * permission. An apply sees that web has it, and grants nothing. Then the plan takes it back, and
+ * Permissions are not keys, so no transaction guards them. Suppose that a plan lends the group web
+ * a permission. An apply sees that web has it, and grants nothing. Then the plan takes it back, and
  * the hosts of web cannot read the apply's version. So a command holds the lock from before it
  * reads the roles until after its last change of a role. */
 #ifndef DECREE_FLEET_SITE_LOCK_H
@@ -22,9 +22,9 @@ enum lock_manner {
 struct lock_facts {
     enum lock_manner manner;
     bool has_ticket;
-    bool is_locked;  /* another command holds the lock */
-    bool runs_apply; /* the plan of an apply is open. It may outlive the lock of a killed apply */
-    size_t n_ahead;  /* the number of tickets ahead of this command in the queue */
+    bool is_locked;     /* another command holds the lock */
+    bool runs_apply;    /* the plan of an apply is open; after a kill, it may outlive the lock */
+    size_t n_ahead;     /* the number of tickets ahead of this command in the queue */
     uint64_t waited_ms; /* since the command has arrived, or has last ended an apply */
 };
 

@@ -1,5 +1,6 @@
-/* A serial comes from the clock of the command, so it is also above the lost versions of absent
- * hosts. A slow clock does no harm to running hosts, which report their serials. */
+/* After a restore, a new serial must exceed the serials of all versions that the store has lost.
+ * Running hosts report their serials, so these are known. For absent hosts, the serial relies on
+ * the clock of the command. */
 #include "site_serial.h"
 
 /* A host may report any serial, and must not use up the numbers. So a reported serial is cut to

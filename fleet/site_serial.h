@@ -16,8 +16,8 @@ struct site_serial {
 /* Returns the serial in the JSON, which may be NULL. */
 struct site_serial site_serial_read(const json_t *json);
 json_t *site_serial_json(struct site_serial serial);
-/* Returns whether the stored site is older than the host's own. Serials of two clusters never
- * are, since an operator may move a host between them. */
+/* Returns whether the stored site is older than the host's own. It returns false for serials of
+ * different clusters, since an operator may move a host between them. */
 bool site_serial_is_older(struct site_serial stored, struct site_serial own);
 /* Returns the serial of the next version: the time, or more if the store or a host has a higher
  * serial. held_number is the highest serial reported by a host. */

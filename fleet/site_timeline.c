@@ -37,8 +37,9 @@ static int by_age(const void *left, const void *right)
     return (a->revision < b->revision) - (a->revision > b->revision);
 }
 
-/* An apply notes itself as interrupted before it calls a host, since it may be killed. It still
- * runs if the open plan has calls, or is older than this note. */
+/* An apply may be killed, so it writes its record with the outcome "interrupted" before it calls a
+ * host. Such an apply still runs if the open plan names a running apply, or was opened before the
+ * record was written. */
 static bool is_running(
     const struct site_entry *e, const struct plan_question *plan, int64_t opened_at)
 {

@@ -1,7 +1,8 @@
 /* The applies of the site in their order: which version is live, whether an apply runs, and whether
  * the last one has failed. Pure, so that the commands, the metrics and the status page agree.
  *
- * Add the keys of the lists in version_keys.h, or their public twins, and then finish. */
+ * Add the records and the outcomes from the keys in version_keys.h, or from their public copies
+ * (public_record.h). Then call site_timeline_finish. */
 #ifndef DECREE_FLEET_SITE_TIMELINE_H
 #define DECREE_FLEET_SITE_TIMELINE_H
 
@@ -40,12 +41,14 @@ void site_timeline_add_outcome(struct site_timeline *t, struct timeline_key k);
 void site_timeline_finish(struct site_timeline *t, struct timeline_key open_plan);
 void site_timeline_deinit(struct site_timeline *t);
 
-/* The written version with this number, or NULL. */
+/* Returns the written version with this number, or NULL. */
 const struct site_entry *site_timeline_find(const struct site_timeline *t, int64_t number);
-/* The last version that has worked before the live one. NULL if there is none, or if the live
- * version is a rollback, since the version before that is the mistake. */
+/* Returns the last working version before the live version, as the target to suggest for a
+ * rollback. Returns NULL if there is none. It also returns NULL if the live version is itself a
+ * rollback, since a further rollback would bring the bad version back. */
 const struct site_entry *site_timeline_way_back(const struct site_timeline *t);
-/* The number that the entry has, or would have had. 0 for a restart. */
+/* Returns the number of the version, or the number that a failed apply would have had. Returns 0
+ * for a restart. */
 int64_t site_entry_number(const struct site_entry *e);
 /* Returns the outcome in a word for people, which may also be "live" or "rolled back". The entry
  * must belong to t. */

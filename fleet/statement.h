@@ -7,15 +7,16 @@
  *     for apply                or: plan, off
  *     site HEX                 the SHA-256 of all files of the version
  *     bundle web HEX           the same for a group's services, templates and values
- *     signer SHA256:… ann      a rollback has a line `from` for each source's key instead
+ *     signer SHA256:… ann      a rollback has lines `from` instead; see `from` below
  *
- * The texts of a reader lie in its arena. */
+ * The parsers copy all texts into the arena. */
 #ifndef DECREE_FLEET_STATEMENT_H
 #define DECREE_FLEET_STATEMENT_H
 
 #include "named_lines.h"
 
-/* Keeps a key's signatures for git or SSH from being valid here. */
+/* The namespace of the signatures. A signature that the same key has made for git or SSH is not
+ * valid in it. */
 #define STATEMENT_NAMESPACE "decree"
 
 enum {

@@ -1,5 +1,6 @@
-/* Nobody knows whether the version would change a mute host. So it counts among the asked hosts in
- * the plan, and among the changed hosts afterwards. */
+/* A mute host has not answered the plan, so it is unknown whether the version would change it.
+ * Until a changed host drops out, the mute hosts are compared with all asked hosts. From then on,
+ * they count as changed hosts that have dropped out. */
 #include "turnout.h"
 
 static struct group_turnout *group_named(struct turnout *t, const char *name)

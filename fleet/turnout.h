@@ -1,8 +1,12 @@
-/* Counts the hosts of each group that have dropped out of an apply. Their silence is no consent, so
- * a version needs at least half of the hosts that were running at the beginning.
+/* Counts the hosts of each group that have dropped out of an apply. Such hosts have not tested the
+ * version, so it needs at least half of the hosts that were running at the beginning.
  *
  * For example, a version changes the 4 hosts of a group. It may be written after 2 of them have
- * stopped, but not after 3. */
+ * stopped, but not after 3.
+ *
+ * Hosts that have not answered the plan (mute hosts) count as dropped out. While no other host has
+ * dropped out, they may be half of the asked hosts. Afterwards, both together may be half of the
+ * mute and the changed hosts. */
 #ifndef DECREE_FLEET_TURNOUT_H
 #define DECREE_FLEET_TURNOUT_H
 

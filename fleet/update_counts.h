@@ -12,9 +12,12 @@ struct json_t;
 enum update_outcome {
     UPDATE_DONE,
     UPDATE_NOT_LIVE, /* the change is a version, a key outside `live`, or a rollback */
-    UPDATE_UNSURE,   /* the program may lack its previous files */
+    UPDATE_UNSURE,   /* the program may not be running with the previous files */
+    /* An update cannot express the difference between the files. */
     UPDATE_DIFFERENCE,
+    /* A setting or the version of the program prevents the update. */
     UPDATE_SETTING,
+    /* The program's socket has not given the wanted result. */
     UPDATE_SOCKET,
     UPDATE_OUTCOMES
 };

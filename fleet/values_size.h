@@ -13,9 +13,10 @@ enum {
     /* A usual request has at most 16,384 fields, and in a plan each value takes five of them. */
     VALUES_TXN_USUAL_MAX = 3100,
     VALUES_TXN_USUAL_BYTES_MAX = 1280 * 1024, /* a request has 1.5 MiB, also on etcd */
-    /* etcd counts no fields. Its limit of 128 operations leaves about 19,000 to nested txns. */
+    /* etcd has no limit on fields. It allows 128 operations in a txn, and nested txns raise this to
+     * about 19,000. */
     VALUES_TXN_ETCD_MAX = 10000,
-    /* The bytes of each value beside its key and its contents. */
+    /* The overhead of each value in a request, in addition to its key and its contents. */
     VALUES_TXN_FRAME_BYTES = 48,
     /* An entry of the log has 10 MiB, and the version's other writes need room too. */
     VALUES_TXN_BYTES_MAX = 9728 * 1024,

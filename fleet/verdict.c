@@ -1,6 +1,7 @@
-/* Each service has a goal: the newest revision of the given keys that it follows. A state counts
- * only if it rests on this revision, since a record shows the previous outcome while the agent
- * works. The switches name each state, so the compiler asks for a rule for a new state. */
+/* Each service has a *goal*: the newest revision among the written keys that it follows. While the
+ * agent works, its record still shows the previous outcome. So a state counts only once the service
+ * has reached its goal. The switches name each state, so that the compiler warns if a new state has
+ * no rule. */
 #include "verdict.h"
 
 #include "scope.h"
@@ -35,8 +36,9 @@ static bool covers(struct texts scopes, struct bytes key)
     return scopes_cover(scopes.items, scopes.n, key);
 }
 
-/* Returns the key as the service sees it. A service from the store watches the whole layers of
- * its groups and its host, and sees their keys without the layer's prefix. */
+/* Returns the key as the service sees it. The values of a group or a host lie below a prefix of
+ * their own, a *layer*. A service from the store watches the whole layers of its groups and its
+ * host, and sees their keys without the prefix. */
 static struct bytes setting_of(const struct service_line *s, struct bytes key)
 {
     return s->from[0] != '\0' ? layered_key_parse(key).setting : key;
@@ -183,9 +185,9 @@ bool verdict_concerns_service(struct written_change *c, const struct service_lin
     return goal_of_keys(c, line).kinds != 0;
 }
 
-/* Returns the service's goal: the revision it must reach. A version puts a notice into each
- * touched group, and all services of the site follow the notice, so they must reach this version
- * too. */
+/* Returns the service's goal: the revision it must reach. A version writes a key in each touched
+ * group, and all services of the site watch this key. So even unchanged services must reach the
+ * revision of the version. */
 static struct goal goal_of(
     struct written_change *c, const struct verdict_host *host, const struct service_line *s)
 {
@@ -404,8 +406,9 @@ struct service_verdict verdict_on_service(
         return (struct service_verdict){
             g.is_changed ? CONCERN_CHANGED : CONCERN_UNCHANGED, judge(c, host, line, g)};
     }
-    /* An unchanged service does not decide. But wait for it while it is ok or denied, since it
-     * catches up at once, and `decree hosts` could otherwise fail right after the apply. */
+    /* The failure of an unchanged service does not fail the version. But wait for it while it is ok
+     * or denied, since it catches up at once, and `decree hosts` could otherwise fail right after
+     * the apply. */
     return (struct service_verdict){CONCERN_BYSTANDER,
         line->state == SERVICE_OK || line->state == SERVICE_DENIED ? judge(c, host, line, g)
                                                                    : ARRIVAL_ARRIVED};

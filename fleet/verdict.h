@@ -1,11 +1,21 @@
-/* Decides from the record of a host whether a written change has arrived there, and if not,
- * whether the change is at fault. Only the services that follow a changed key count, and only
- * once their state rests on the revision of the change.
+/* Decides from the record of a host whether a written change has arrived there, and if not, whether
+ * the change is at fault. Only the services that follow a changed key count, and only once their
+ * state rests on the revision of the change.
  *
  * For example, /web/port is put at revision 7. If nginx has files of revision 7, the change has
  * arrived. If its check has failed with revision 7, the host refuses. If its record is still at
  * revision 6, the host is waiting. If nginx was down before the put and still is, the host is
- * broken. A host without a running agent is silent. */
+ * broken. A host without a running agent is silent.
+ *
+ * A failed render, check, reload or verify with the new values is a refusal, and so is an unknown
+ * state. A service that is down, unhealthy or cannot write its files is only broken, unless it was
+ * ok at the write and one of these holds:
+ *
+ * - It is unhealthy, and its files have changed since the write.
+ * - It cannot write its files, and the cause is no defect of the host, such as a full disk.
+ * - The change sets a value for this host alone.
+ *
+ * A new service that does not work refuses too. For a set, see verdict_blames_left_out. */
 #ifndef DECREE_FLEET_VERDICT_H
 #define DECREE_FLEET_VERDICT_H
 
@@ -42,7 +52,7 @@ enum arrival_state {
     ARRIVAL_SILENT,
     ARRIVAL_PAUSED,
     ARRIVAL_BROKEN, /* the service fails for a reason other than the change */
-    ARRIVAL_HELD,   /* behind a refusal of another host, or of an earlier change */
+    ARRIVAL_HELD,   /* the host waits, since this or an earlier change was refused */
     ARRIVAL_WAITING,
     ARRIVAL_REFUSED,
     ARRIVAL_STATES
@@ -55,15 +65,16 @@ struct verdict_host {
     bool is_alive;
     /* A host in the site must have read the site at this revision. It is 0 for any other host. */
     int64_t site_revision;
-    /* Returns the record as it was at the write, borrowed: without services if there was none, NULL
-     * if it is unknown. Only failures need it. */
+    /* Returns the host's record from the time of the write, which is borrowed. The record has no
+     * services if the host had none then, and is NULL if it is unknown. This is called only to
+     * judge a failure. */
     const struct host_record *(*record_before)(void *data, const char *name);
     void *data;
 };
 
 enum concern {
     CONCERN_NONE,
-    CONCERN_BYSTANDER, /* an unchanged service of the site: its failure is named, and no more */
+    CONCERN_BYSTANDER, /* an unchanged service of the site; its failure is only reported */
     /* The service counts for the verdict, although the change brings it nothing new. */
     CONCERN_UNCHANGED,
     CONCERN_CHANGED,
@@ -94,8 +105,10 @@ struct bytes verdict_hiding_key(const struct written_change *c, const struct hos
 struct verdict verdict_by_service(enum arrival_state state, const struct service_line *line);
 void verdict_deinit(struct verdict *v);
 
-/* Returns whether a change of these keys is to blame for a name that a set leaves out: the name
- * is new since `before` (may be NULL), or is a part of a key. A cut list may hide such a name. */
+/* A set with on_error = skip leaves out the names that fail. Returns whether a change of these keys
+ * is to blame for such a name. It is to blame if the name was not left out in `before`, which may
+ * be NULL, or if the name is a component of a key. An incomplete list may hide such a name, so it
+ * always counts against the change. */
 bool verdict_blames_left_out(
     const struct tree *keys, const struct service_line *before, const struct reason *reason);
 

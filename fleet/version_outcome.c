@@ -12,8 +12,8 @@ enum version_outcome version_outcome_find(const char *name)
     return i >= 0 ? (enum version_outcome)i : VERSION_UNKNOWN;
 }
 
-/* VERSION_UNKNOWN counts as working. A version keeps this outcome only if an older command has
- * replaced it without settling it. */
+/* VERSION_UNKNOWN counts as working. A version keeps this outcome only if the next apply has not
+ * settled it. */
 bool version_outcome_has_worked(enum version_outcome outcome)
 {
     return outcome <= VERSION_TIMEOUT;

@@ -16,7 +16,7 @@ enum version_outcome {
     VERSION_UNUSED, /* none of its hosts has got it */
     VERSION_HELD,
     VERSION_REFUSED,
-    VERSION_INTERRUPTED, /* this outcome and the next only for an apply without a write */
+    VERSION_INTERRUPTED, /* this outcome and the next are for an apply without a write */
     VERSION_FAILED,
     VERSION_RESTARTED, /* only for `decree restart` */
     VERSION_OUTCOMES
@@ -39,8 +39,13 @@ struct outcome_tally {
  * groups. */
 void outcome_tally_add(
     struct outcome_tally *t, const struct host_record *record, int64_t changed_at);
-/* Returns the final outcome of the version. outcomes[0] is its noted outcome, and outcomes[1]
- * the outcome of the version before it. */
+/* Returns the final outcome of the version. outcomes[0] is its noted outcome, and outcomes[1] the
+ * outcome of the version before it.
+ *
+ * A noted outcome of refused, held or partial is final. So is arrived, unless the version before
+ * was refused or held and hosts still refuse. Otherwise the hosts decide: the version is refused if
+ * any host refuses or holds it, unused if none of its hosts has it, and else arrived. A host that
+ * has taken the version and then refuses a later put does not count as refusing. */
 enum version_outcome outcome_settle(
     const struct outcome_tally *t, const enum version_outcome outcomes[2]);
 

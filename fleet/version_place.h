@@ -8,7 +8,8 @@
 #include <stdint.h>
 
 struct version_place {
-    /* A revision before its write, and not before the previous version's write; 0 if unknown. */
+    /* The revision at which the version was planned; 0 if unknown. It lies before the write of the
+     * version, and not before the write of the previous version. */
     int64_t planned_at;
     /* The revision at which the target was written; 0 unless this is a rollback. */
     int64_t reverts_to;
@@ -16,7 +17,7 @@ struct version_place {
     int64_t reverts_until;
 };
 
-/* Returns whether this revert undoes the version with that `planned_at`. */
+/* Returns whether the rollback `revert` undoes the version that was planned at `planned_at`. */
 static inline bool version_place_undoes(struct version_place revert, int64_t planned_at)
 {
     const int64_t end = revert.reverts_until != 0 ? revert.reverts_until : revert.planned_at;

@@ -1,8 +1,8 @@
-/* A host that sees a new version must know whether canaries have tested it. So the txn of a
- * version also writes this record of tests for each touched group, in SITE_PROOF. A host that is
- * testing the version may keep it then. A host that was away learns whether it needs a canary:
- * if `services` has nginx, for example, it installs nginx without one. The texts of a reader lie
- * in its arena. */
+/* A host that sees a new version must know whether canaries have tested it. So the txn of a version
+ * also writes this record of tests for each touched group, in SITE_PROOF. A host that is testing
+ * the version may keep it then. A host that was away learns whether it needs a canary: if
+ * `services` has nginx, for example, it installs nginx without one. The parser copies all texts
+ * into the arena. */
 #ifndef DECREE_FLEET_VERSION_PROOF_H
 #define DECREE_FLEET_VERSION_PROOF_H
 
@@ -19,9 +19,11 @@ struct version_proof {
     bool repairs;          /* hosts write the files again that were edited before this version */
     struct texts services; /* these services need no further canary */
     struct texts except;   /* on these hosts, `services` does not count as tested */
-    /* The hosts of `except` that have answered the plan; they may not act as late hosts. */
+    /* The hosts of `except` that have answered the plan. They were not absent, so they may not take
+     * the version by themselves as late hosts do. */
     struct texts unfit;
-    /* The unchanged services, as far as they work on running hosts. */
+    /* The services that the version does not change, and that work on some running host and are
+     * refused on none. */
     struct texts settled;
     /* The number of hosts in the group, for the pace of late hosts; 0 if unknown. */
     int64_t n_hosts;

@@ -1,9 +1,10 @@
-/* The log and each rollback need to know who has applied what, and with which result. So each
- * apply leaves this record, whether or not it has written a version. For example, it says that
- * Ann has applied version 7 from a certain commit, which has changed web/nginx. It is a JSON
- * object without any value of the site; cli/versions/versions.h has the keys.
+/* The log and each rollback need to know who has applied what, and with which result. So each apply
+ * leaves this record, whether or not it has written a version. For example, it says that Ann has
+ * applied version 7 from a certain commit, which has changed web/nginx. It is a JSON object without
+ * any value of the site; cli/versions/versions.h has the keys.
  *
- * The texts of a reader lie in its arena, and an absent text is "". A writer may also give NULL. */
+ * The parser copies all texts into the arena, and returns "" for an absent text. A writer may also
+ * pass NULL. */
 #ifndef DECREE_FLEET_VERSION_RECORD_H
 #define DECREE_FLEET_VERSION_RECORD_H
 
@@ -14,7 +15,7 @@ struct version_secret {
     struct bytes key;
     /* The revision at which the store got the value; 0 if this version has written it. */
     int64_t revision;
-    bool has_left; /* the site has had the value before, and no longer gives it */
+    bool has_left; /* an earlier version had this secret, and this version lacks it */
     /* The digest of the supplied value (cli/changeset/secret_digest.h); may be "". */
     const char *digest;
 };
@@ -35,8 +36,8 @@ struct version_record {
     const char *user; /* the name under which the store has authenticated the author; may be "" */
     const char *release;  /* the release of the command; may be "" */
     struct texts changes; /* a summary of the changes, for people */
-    const char *remark;   /* for people: what a version without changes of the directory does */
-    struct texts failed;  /* these hosts have failed it before the write */
+    const char *remark;  /* for people: the purpose of a version that changes nothing in the site */
+    struct texts failed; /* these hosts have failed the version before the write */
     enum version_outcome outcome;
     struct checkout checkout;
 
@@ -45,7 +46,7 @@ struct version_record {
     /* The revision of the write; only a public record made later stores it. */
     int64_t revision;
     const char *digest;
-    bool has_pieces;       /* it has large_files */
+    bool has_pieces;       /* the version stores large files in pieces (large_files) */
     bool has_replaced;     /* the version keeps its replaced values, in VERSIONS_REPLACED */
     struct texts services; /* the changed services as GROUP/NAME, or "*" */
     /* Services kept on the hosts, although an earlier directory already lacked them. */
@@ -60,8 +61,10 @@ struct version_record {
     int64_t undone_alone;       /* for `rollback --only`, the undone version; else 0 */
 
     /* Only an apply without a write has the remaining members. */
-    int64_t after;         /* the current version at this time */
-    bool is_spent;         /* it is no failed apply, but a rollback or a restart */
+    int64_t after; /* the number of the version that was live during this apply */
+    /* The record is no failure that a rollback must heed: it is a rollback or a restart itself, or
+     * it is resolved. */
+    bool is_spent;
     bool is_resolved;      /* the current version has been applied since, with success */
     const char *restarted; /* the service of `decree restart` */
 };
@@ -75,7 +78,7 @@ char *version_record_format(const struct version_record *v);
  * the audit log cuts long values. If `revision` is not 0, the text names it. The caller frees
  * it. */
 char *version_record_format_public(const struct version_record *v);
-/* The revision at which the store got this secret of the version. */
+/* Returns the revision at which the store got this secret of the version. */
 int64_t version_secret_revision(const struct version_record *v, const struct version_secret *s);
 /* Returns the name under which the store has authenticated the author, or else the author's own
  * name. */

@@ -1,6 +1,6 @@
-/* Each group goes through the sizes at its own speed. A wave takes the waiting hosts in their
- * order, while their groups have room and they are in its zone. If a host must wait, so must all
- * hosts with a later `order`. */
+/* Each group has its own position in the list of sizes, and moves on when it has reached its
+ * current size. A wave takes the waiting hosts in their order, while their groups have room and
+ * they are in its zone. If a host must wait, so must all hosts with a later `order`. */
 #include "wave_plan.h"
 
 #include "waves.h"

@@ -1,5 +1,5 @@
 /* A size is a total, so sizes must grow. A number and a share cannot be compared without the hosts,
- * so each size is compared only with the earlier sizes of its own kind. */
+ * so numbers are compared only with earlier numbers, and shares with earlier shares. */
 #include "wave_rules.h"
 
 #include <ctype.h>

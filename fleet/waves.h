@@ -10,17 +10,20 @@
 /* Returns whether the host has a changed service that restarts its program or has a pace. A host
  * on which no changed service works is never paced. */
 bool wave_is_paced(const struct apply_host *h);
-/* Returns whether a wave still has to call it. */
+/* Returns whether the host is changed, and still waits for its call. */
 bool wave_awaits(const struct apply_host *h);
 /* Compares two hosts as strcmp does: by the group `first` and by `order`. Among equals, a host
  * that has failed in the last apply goes first. */
 int wave_compare_waiting(const struct apply_host *a, const struct apply_host *b);
 
-/* The next batch has waiting hosts with the lowest wave_number and `order`, and no more hosts of
- * each service than its pace allows. */
+/* Chooses the next batch to call: the waiting hosts that come first by wave_number and then by
+ * wave_compare_waiting. So the hosts that failed in the last apply form batches of their own. A
+ * batch has no more hosts of a service than its pace allows, but at least one. A host on which no
+ * changed service works does not count against the pace. */
 void wave_choose(struct host_table all, struct host_list *ret);
-/* The next hosts to roll back. Hosts in the middle of their work go at once. The other hosts keep
- * their `order`, and hosts with a pace also their batches. */
+/* Chooses the next batch to roll back. Witnesses, and hosts in the middle of their work, go at
+ * once. The hosts that have passed go by their `order`. Within an `order`, hosts without a pace go
+ * together, and paced hosts go in the batches in which they were called, the earliest first. */
 void wave_choose_back(struct host_table all, struct host_list *ret);
 
 #endif
