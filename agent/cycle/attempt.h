@@ -1,6 +1,6 @@
-/* New files can break a running service. An attempt checks the staged files, swaps them in,
- * reloads and verifies the service, and rolls back if the files are at fault. It is a part of
- * the cycle (cycle.h), and does no I/O.
+/* New files can break a running service. An attempt checks the staged files, swaps them in, reloads
+ * and verifies the service, and rolls back if the files are at fault. It is a part of the cycle
+ * (cycle.h), and does no I/O.
  *
  * Example: a new nginx.conf passes `nginx -t`, but verify fails after the reload. The attempt
  * restores the previous file and reloads again. Now verify passes, so the attempt ends with
@@ -13,16 +13,51 @@
  *                           REFUSING <-works- RELOADING, VERIFYING <- RESTORING
  *                         REAPPLYING <-fails-
  *
- * The previous files tell a wrong change from an outage of the service. The new files are
- * refused if the service works with the previous files, or if it has worked just before the
- * swap. Otherwise they stay, since their check has passed, and later cycles repeat only the
- * reload.
+ * Check. A check that fails before the swap changes no file, and the cycle retries later. In its
+ * turn, a host repeats a failed check with the present files; if they fail too, the host is broken.
+ * Newer values cancel a check only if they give other files, and only after 2 s or twice the
+ * duration of the last check, whichever is longer. If the check passes all the same, its files go
+ * live.
  *
- * If files of systemd change, STOPPING_UNITS precedes each state that writes them. The reload
- * starts the units again. An attempt that ends before its reload does this in STARTING_UNITS.
+ * Baseline. Verify also runs before the swap if the service has a rollout, if verify has URLs, or
+ * if only live keys change. If the service announces an instance, its check runs before the swap as
+ * well, and judges the change only if it passes then. A canary that fails its verify gives its turn
+ * back, and touches no file. A host without any test counts as healthy while other hosts wait for
+ * it. A change of live keys ignores a verify that was failing already. In an apply, the caller
+ * gives the health, so verify runs before the swap only for URLs and live keys.
  *
- * The judge (agent/health) says when verify has failed. struct attempt_policy leaves some steps
- * to the caller. */
+ * Reload. Before each reload, also with the previous files, the host drains, unless only live keys
+ * change. It then waits up to 2 s for other services that are writing files. If a reload for live
+ * keys finds its unit stopped, no verify follows, unless the reload may still have reached a
+ * program that was healthy before the swap.
+ *
+ * Verify. A failed verify is repeated until verify_timeout_ms is over, with pauses that double from
+ * 10 ms to 250 ms (backoff.h). After half of this time the reload is repeated once, unless the
+ * program is known to have loaded its files. Crashes fail the change too: one on a canary, and two
+ * on other hosts. An excused test (rollback_rules.h) gets its whole timeout; then its failure is
+ * reported, and the files stay.
+ *
+ * The old process may have answered the first verify, so a second follows after second_verify_ms,
+ * or after settle_ms if other hosts wait for this host. Live keys and restored files need no second
+ * verify. A change of live keys ends a follower's wait early, but never a wait for settle_ms.
+ *
+ * Verdict. After a failed reload or verify, the previous files come back, to tell a wrong change
+ * from an outage of the service. The new files are refused if the service works with the previous
+ * files, or if it was healthy just before the swap. Otherwise they are put in place again, since
+ * their check has passed, and later rounds repeat only the reload. The first files of a service
+ * stay even if they fail, unless the service was healthy without them.
+ *
+ * Stops. EVENT_STOP cancels a check, a test or a drain, and waits for a write or a reload. If the
+ * reload of new files has not begun, the next agent runs it. EVENT_INTERRUPT cancels a command at
+ * once, but lets a reload run until 10 s after its start. The files then stay as they are, and the
+ * caller rolls them back.
+ *
+ * If files of systemd change, STOPPING_UNITS stops the units to be removed before each write. The
+ * reload starts the units again. An attempt that ends before its reload does this in
+ * STARTING_UNITS.
+ *
+ * The judge (agent/health) says when verify has failed. struct attempt_policy leaves some steps to
+ * the caller. */
 #ifndef DECREE_AGENT_ATTEMPT_H
 #define DECREE_AGENT_ATTEMPT_H
 
@@ -59,7 +94,7 @@ enum attempt_end {
     END_TAKEN,   /* the service has the rendered files */
     END_REFUSED, /* the files are not tried again until something changes */
     END_FAILED,  /* the failure may be temporary: try again after a while */
-    END_AGAIN,   /* no verdict: begin a new cycle at once */
+    END_AGAIN,   /* no verdict: begin a new round at once */
     END_STOPPED,
 };
 
@@ -93,8 +128,9 @@ enum last_reload {
  * begun in this time; the fifth is for the rollback. */
 enum { ATTEMPT_RESTARTS_MAX = 4, ATTEMPT_RESTARTS_WINDOW_MS = 10 * 1000 };
 
-/* If the last run of a health test timed out, a change of live keys waits only this long for the
- * test before the swap. */
+/* A hanging health test must not delay each change of live keys. So after a run before the swap has
+ * used up its whole timeout, such runs get only this time. This lasts until a run ends by itself,
+ * or for SIGN_HANG_MEMORY_MS (90 s); a shortened run does not extend it. */
 enum { ATTEMPT_HANGING_TEST_MS = 700 };
 
 /* The state of a service between its attempts. */
@@ -105,8 +141,8 @@ struct attempt_memory {
     size_t n_reloads;
     enum last_reload last_reload; /* cycle_resume resets it */
     bool has_failed_write;        /* the last job that wrote files has failed */
-    /* The agent restarted during its turn as a canary. The pending reload has run since, but the
-     * old process may still answer. */
+    /* The agent restarted during its turn as a canary, and has since run the reload that was
+     * pending. So the service may run files that were never verified. */
     bool was_turn_cut;
     bool is_broken;            /* the host cannot judge a change */
     struct finding why_broken; /* the reason for is_broken, if it is known */
@@ -137,7 +173,7 @@ struct attempt {
     /* The host has no earlier files or values. Even as a follower, it may get untested values. */
     bool is_newcomer;
     bool is_live_only;  /* only live keys change */
-    bool follows_cycle; /* another cycle for the same values has just ended */
+    bool follows_cycle; /* another round for the same values has just ended */
 
     enum attempt_state state;
     enum attempt_end end;    /* the result, valid in ATTEMPT_DONE */
@@ -149,7 +185,7 @@ struct attempt {
     enum live_files files;
     enum health health;
     bool has_reloaded;   /* a reload has begun */
-    bool is_unproven;    /* the unit is stopped, and has not read the live files */
+    bool is_unproven;    /* the unit is stopped, and has not read the installed files */
     bool stays_down;     /* the previous files are back, and fail too */
     bool skips_verify;   /* verify was failing before this change of live keys */
     bool asks_former;    /* the previous definition's verify judges the previous files */

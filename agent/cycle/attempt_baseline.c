@@ -1,8 +1,9 @@
 /* The second phase finds the baseline: does the service work before the swap? A host that fails
- * already cannot judge a change. In an apply, the policy brings the answer.
+ * already cannot judge a change. In an apply, the caller gives the health in struct attempt_policy.
  *
- * A verify that fails already does not undo a change of live keys. Otherwise the outage
- * of one application would send the others back to their dead backends. */
+ * A verify that fails already does not undo a change of live keys. Otherwise, while one application
+ * behind a proxy is down, each change would be rolled back, and the proxy would keep the dead
+ * backends of all other applications. */
 #include "attempt_phases.h"
 
 /* A slow test has not failed, so it gets its whole timeout. But a test that keeps hanging must not
@@ -49,9 +50,10 @@ static void swap(const struct attempt_step *s)
     }
 }
 
-/* Without a health test, "up" is only a guess. The attempt trusts it only if other hosts wait,
- * or on a canary just after another round. A wrong guess then holds a good change, whereas the
- * opposite guess would hand a harmful change to the next host. */
+/* Returns whether to believe that the service was up before the swap. Without a health test, this
+ * is only a guess. The attempt accepts the guess if other hosts wait, or on a canary just after
+ * another round. At worst it then holds a good change, whereas assuming "down" could hand a harmful
+ * change to the next host. */
 static bool trusts_health(const struct attempt_step *s)
 {
     if (attempt_has_verify(s) || s->a->needs_instance) {
@@ -67,7 +69,8 @@ static void swap_with_health(const struct attempt_step *s, bool is_up)
     s->memory->is_broken = !is_up;
     s->action->notices |= NOTICE_HEALTH;
     if (is_up ? a->role == ROLE_UNJUDGED : a->role == ROLE_CANARY && !a->is_unstarted) {
-        /* the rollout chose this role for a host of different health, so ask again */
+        /* The rollout chose the role for a host that it believed to be broken, or healthy. The test
+         * has shown the opposite, so the host must ask for a role again. */
         attempt_finish(s, END_AGAIN);
         return;
     }

@@ -2,8 +2,8 @@
  * control: if they fail too, the fault lies with the host. */
 #include "attempt_phases.h"
 
-/* Newer values end a check after this time, or after twice the time of the last check. So a slow
- * check still ends while values change all the time. */
+/* Newer values may cancel a check only after this time, or after twice the duration of the last
+ * check if this is longer. So a slow check can finish even if values change all the time. */
 enum { CHECK_GRACE_MS = 2000 };
 
 void attempt_check(const struct attempt_step *s)

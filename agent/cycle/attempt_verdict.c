@@ -1,5 +1,5 @@
-/* The last phase: the new files stay, or are rolled back. How the service works with its
- * previous files then tells a wrong change from an outage of the service. */
+/* The last phase: the new files stay, or are rolled back. If the service works after the rollback,
+ * the change was wrong. If it still fails, its health before the swap decides. */
 #include <inttypes.h>
 
 #include "attempt_phases.h"

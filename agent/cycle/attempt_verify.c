@@ -1,16 +1,16 @@
-/* The fourth phase: does the service work with the live files?
+/* The fourth phase: does the service work with the installed files?
  *
  * A reload often returns while the old process still answers, so the first success of verify proves
- * nothing. The previous files stay at hand until a second success. */
+ * nothing. The attempt can still roll back until a second success. */
 #include "attempt_phases.h"
 
 /* The pauses between two tries of verify. They start short, since nginx needs only some
  * milliseconds to switch to new files. */
 static const struct backoff verify_pauses = {10, 250};
 
-/* Returns how many crashes fail the change, or 0 if crashes do not count. They do not count
- * against live keys, which an older problem must not block. Nor do they count if the unit was
- * crashing before, except in an apply, where the facts bring any excuse. */
+/* Returns how many crashes fail the change, or 0 if crashes do not count. They do not count against
+ * live keys, since an unrelated crash must not keep dead backends in the files. Nor do they count
+ * if the unit was crashing before the reload. In an apply, facts->excuses decides this instead. */
 static unsigned crashes_max(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
@@ -28,8 +28,9 @@ static unsigned crashes_max(const struct attempt_step *s)
     return JUDGE_CRASHES;
 }
 
-/* Asks the judge about crashes, and about this sign unless it is SIGNS. Returns whether the live
- * files have failed, and the attempt has moved on. */
+/* Asks the judge about crashes, and about the health test `id`; pass SIGNS to ask about crashes
+ * alone. Returns true if the installed files have failed. The attempt has then moved on to its
+ * verdict. */
 bool attempt_fails_judge(const struct attempt_step *s, enum sign_id id)
 {
     struct attempt *a = s->a;
@@ -49,8 +50,10 @@ bool attempt_fails_judge(const struct attempt_step *s, enum sign_id id)
     return true;
 }
 
-/* A stop cuts the verification short. Files that have failed so far do not stay live, and no host
- * follows a canary without its second verify. */
+/* Ends the verification early, because the agent stops. If the service was healthy and verify has
+ * been failing since the swap, the files are rolled back. If only the second verify is missing,
+ * they are accepted, unless other hosts would follow this result. Otherwise the next agent
+ * decides. */
 void attempt_stop_verifying(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
@@ -151,7 +154,9 @@ static void retry_verify(const struct attempt_step *s)
 
     if (is_due && !s->event->command.timed_out) {
         a->verify.reload_again_ms = 0;
-        attempt_reload(s); /* HAProxy misses a signal while it still handles the previous signal */
+        /* Repeat the reload, since HAProxy misses a signal while it still handles the previous
+         * signal. */
+        attempt_reload(s);
         return;
     }
     if (a->verify.n_failed == 0 && a->files != FILES_BACK) {

@@ -1,7 +1,7 @@
-/* Keeps the files of a service in line with its templates and the store's values. The cycle
- * decides when to render, whether to wait for other hosts, and when to retry. It does no I/O:
- * events and facts go in, and an action comes out. agent/runner does the work on a host, and
- * tests/fleet in a simulation.
+/* Keeps the files of a service in line with its templates and the store's values. The cycle decides
+ * when to render, whether to wait for other hosts, and when to retry. It does no I/O: events and
+ * facts go in, and an action comes out. agent/runner does the work on a host, and tests/fleet in a
+ * simulation.
  *
  * Example: a put changes /lb/timeout. After EVENT_WAKE and the quiet time, the cycle asks for
  * WORK_READ, WORK_RENDER and WORK_STAGE. If the files differ, an attempt installs them. Such a
@@ -13,8 +13,19 @@
  *                                               ASKING
  *
  * In a rollout, STAGING only compares at first, and ASKING waits for the turn of this host. The
- * rendered files wait in memory, so the host takes exactly the values for which it has asked.
- * All news during a cycle cause a single further cycle.
+ * rendered files wait in memory, so the host takes exactly the values for which it has asked. Any
+ * number of changes during a round cause a single further round.
+ *
+ * Equal files need no command, unless a reload is still owed or a version changes the check.
+ * Refused files are not tried again until they differ, or until EVENT_RETRY, which holds for one
+ * round. After any other failure, such as a failed render or check or a service that is down, the
+ * cycle retries. The pause doubles from 1 s to 5 minutes, and is shortened at random by up to half.
+ * New values end the pause.
+ *
+ * Between changes, the monitor (agent/health/monitor.h) repeats verify. The first run comes after
+ * 2 s, and the intervals double up to signs.interval_ms. After a failure, verify runs each second.
+ * If it keeps failing for signs.timeout_ms, the service shows as unhealthy until it works again,
+ * and the intervals double once more. No file changes for this.
  *
  * A tryout halts the cycle, saves its status and values, and lets it go on with other inputs
  * (agent/turn/tryout.h). */
@@ -47,11 +58,11 @@ struct cycle_news {
 /* The state of a round, from the read of the values to the outcome. It owns its references. */
 struct cycle_round {
     unsigned omits;        /* the kinds of keys that keep their installed values (cycle_values.h) */
-    struct inputs *past;   /* earlier values that the round takes, or NULL */
+    struct inputs *past;   /* earlier values that the rollout tells this host to take, or NULL */
     struct inputs *wanted; /* the values to render; NULL if the service keeps no values */
     struct inputs *next;   /* the values to keep if the new files stay, or NULL */
     struct rollout_change change;
-    bool is_guarded; /* the shrink guard judges the new files */
+    bool is_guarded; /* the new files must not lose more lines than shrink_max allows */
     bool is_live_only;
     bool is_look, retries_refused; /* copies of the same members of the action WORK_STAGE */
     bool is_held; /* the rollout holds the change until an operator acts or the values change */
@@ -130,8 +141,8 @@ void cycle_drop_values(struct cycle *c);
 /* Forgets all revisions. Call this when the files were made from another store, whose revisions
  * mean nothing in this store. */
 void cycle_forget_store(struct cycle *c);
-/* Notes that the store has reached this revision without a change for the service.
- * cycle_is_current must be true. */
+/* Notes that the store has reached this revision without a change for the service. cycle_is_current
+ * must be true. */
 void cycle_touch(struct cycle *c, int64_t revision);
 
 /* ---- for a halted cycle ---- */

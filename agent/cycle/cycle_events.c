@@ -15,7 +15,8 @@ static void step_at_rest(struct round_step *s, enum cycle_event_kind kind)
         round_start_attempt(s);
     } else if (kind == EVENT_TIMER && s->event->ok && c->state == CYCLE_IDLE && !c->lacks_values) {
         round_set_timer(
-            /* no local file has changed; a render would rewrite files that print the time */
+            /* No local file has changed. Do not render, since a template that prints the time would
+             * then change its file. */
             s, ROUND_PATHS_MS);
     } else if (kind == EVENT_TIMER || (kind == EVENT_LOOK && c->state == CYCLE_IDLE)) {
         c->values.tried = kind == EVENT_TIMER ? 0 : c->values.tried;
@@ -68,7 +69,9 @@ static void step_asking(struct round_step *s, enum cycle_event_kind kind)
     }
 }
 
-/* The agent's own writes cause EVENT_EDIT too, so it must not repeat a refused change. */
+/* Translates an EVENT_EDIT into the event to handle, or returns EVENT_EDIT to ignore it. The
+ * agent's own writes cause this event too. So it must start no round after a refusal, or each
+ * rollback would lead to another try of the refused change. */
 static enum cycle_event_kind meaning_of_edit(struct cycle *c)
 {
     enum service_state state = c->status.whole.state;

@@ -25,7 +25,7 @@ struct attempt_policy {
     bool is_single;         /* the cycle halts after this round */
     bool is_canary;         /* a single crash fails the change */
     bool is_live_only;
-    bool trusts_live_keys; /* a failure of verify does not roll them back */
+    bool trusts_live_keys; /* a failure of verify does not roll a change of live keys back */
     bool is_restart;       /* the reload is a restart, which is neither repeated nor canceled */
 };
 
@@ -47,10 +47,11 @@ struct cycle_facts {
     bool drains;       /* the host leaves its load balancers before a reload */
     bool hides_causes; /* causes may quote a command's output, so other hosts must not see them */
     uint64_t verify_timeout_ms;
-    /* The time before the second verify, for a host whose turn other hosts wait for. With 0,
-     * second_verify_ms applies. */
+    /* The wait before the second verify if other hosts wait for the result of this host. If it is
+     * 0, second_verify_ms applies. */
     uint64_t settle_ms;
-    uint64_t second_verify_ms; /* the same time for all other hosts; 0: no second verify */
+    /* The wait before the second verify otherwise; 0: no second verify. */
+    uint64_t second_verify_ms;
     /* Whether the previous definition from the store is still known. It is kept until the new
      * verify has passed. */
     bool has_former;
@@ -90,7 +91,7 @@ struct cycle_facts {
 enum cycle_event_kind {
     EVENT_WAKE,      /* there are new values, or a new definition */
     EVENT_RETRY,     /* like EVENT_WAKE, and an operator asks to try refused files again */
-    EVENT_LOOK,      /* a periodic look at the files */
+    EVENT_LOOK,      /* it is time to look for edited or missing files */
     EVENT_EDIT,      /* a file has changed on this host, perhaps by the agent */
     EVENT_DOUBT,     /* the announced check has failed */
     EVENT_TIMER,     /* cycle_deadline_ms has come */
@@ -104,11 +105,13 @@ enum cycle_event_kind {
     EVENT_LOST,
     EVENT_PAST,
     EVENT_WAIT,
-    EVENT_SWAP,      /* lets an attempt in ATTEMPT_READY swap its files */
-    EVENT_HALT,      /* no round follows the present one, until cycle_resume */
-    EVENT_INTERRUPT, /* like EVENT_HALT, but the round ends early, with its files undecided */
-    EVENT_RELOAD,    /* reloads without writing files; send it right after cycle_resume */
-    EVENT_CRASH,     /* a unit of the service has crashed */
+    EVENT_SWAP, /* lets an attempt in ATTEMPT_READY swap its files */
+    EVENT_HALT, /* no further round begins until cycle_resume */
+    /* Like EVENT_HALT, but the round ends early. Swapped files are neither accepted nor rolled
+     * back. */
+    EVENT_INTERRUPT,
+    EVENT_RELOAD, /* reloads without writing files; send it right after cycle_resume */
+    EVENT_CRASH,  /* a unit of the service has crashed */
     EVENT_STOP,
     EVENT_ABANDON, /* after EVENT_STOP: a running reload counts as done */
 };
@@ -128,7 +131,7 @@ enum staged_as {
 struct staged {
     enum staged_as as;
     bool is_first;      /* the service lacks all its files */
-    bool needs_reload;  /* its program has not loaded the present files */
+    bool needs_reload;  /* the program has not loaded the present files */
     bool was_taken;     /* the service has taken files before */
     bool is_refused;    /* the service has refused these files */
     bool has_refusal;   /* the service has refused some files, and has taken none since */
@@ -137,7 +140,7 @@ struct staged {
     bool has_units;     /* files of systemd change, so units may have to stop first */
     bool has_new_check; /* a version changes the check, so it runs even for STAGED_SAME */
     bool lacks_stamp;   /* only the new files have a stamp */
-    int64_t revision;   /* of the present files; 0: unknown */
+    int64_t revision;   /* the revision of the values in the present files; 0: unknown */
 };
 
 /* An event for cycle_step. The comments name the events, or the works, for which each member is
@@ -171,7 +174,7 @@ struct cycle_event {
         bool is_undecided; /* a check has failed in the trial without reading the new files */
         /* no trial is possible, and the files for {{.src}} could not be written */
         bool is_unwritten;
-        bool is_empty; /* each changed file of a set is left out */
+        bool is_empty; /* no file is left to swap, as when a set leaves out all its changed files */
     } check;
     struct {
         bool timed_out;
@@ -180,7 +183,7 @@ struct cycle_event {
         bool has_run;       /* despite found_stopped, the reload may have reached a program */
         bool is_proven;     /* the program has loaded its files */
         bool has_bad_page;  /* a URL fails, even if the run as a whole is ok */
-        bool is_final;      /* a repetition cannot succeed */
+        bool is_final;      /* a repetition of the command cannot succeed */
     } command;
 
     enum rollout_role role;          /* GO */
@@ -213,7 +216,7 @@ enum cycle_notice {
     NOTICE_EXCUSED = 1 << 16, /* report attempt.failure; the files stay */
 };
 
-/* Each work but the last ends with EVENT_DONE, at once or later. */
+/* Each work but WORK_NONE and WORK_END is answered with EVENT_DONE, at once or later. */
 enum cycle_work {
     WORK_NONE,
     WORK_READ,
@@ -244,7 +247,7 @@ struct cycle_action {
     unsigned notices;
     enum cycle_work work;
 
-    struct inputs *wanted; /* RENDER; NULL: the mirror as it is */
+    struct inputs *wanted; /* RENDER: the values to use; NULL for the current keys of the mirror */
     bool is_local; /* RENDER: use the kept templates, and describe no change for the rollout */
 
     bool needs_turn, is_guarded, is_look, retries_refused; /* STAGE */

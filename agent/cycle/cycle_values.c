@@ -1,6 +1,7 @@
-/* A cycle takes the newest values of all keys, if it can. When this whole change must wait, or
- * fails, each kind of keys gets a cycle of its own, in which the other kinds keep the values of the
- * present files. So live keys pass a hold, and a bad live key is not blamed on a shared key. */
+/* A round takes the newest values of all keys, if it can. When this whole change must wait, or
+ * fails, each kind of keys gets a round of its own, in which the other kinds keep the values of the
+ * present files. So live keys reach the files while a shared key is held, and a bad live key is not
+ * blamed on a shared key. */
 #include "cycle_values.h"
 
 /* A further bit for to_try and tried: a round that only deletes live keys. */
@@ -136,8 +137,8 @@ bool cycle_values_are_proven(
     if (proof == NULL || is_of_other_store(v) || has_version_already(v, proof)) {
         return false;
     }
-    /* The proof must cover every shared key, even if the files have its value already: its put
-     * may not have been tested together with the version. */
+    /* The record of tests must cover every shared key, even one whose value the files have already.
+     * That value may come from a put that no canary has tested with this version. */
     for (struct input_pair p = {0}; inputs_next(v->kept, wanted, &p);) {
         if (input_of(&p)->kind == INPUT_SHARED &&
             !version_proof_covers(

@@ -26,8 +26,8 @@ struct cycle_values {
     unsigned to_try, tried;
 };
 
-/* `omits` is the set of kinds that keep the values of the present files. A cycle that omits the
- * shared keys concerns no other host. A cycle that omits all kinds only deletes live keys. */
+/* `omits` is the set of kinds that keep the values of the present files. A round that omits the
+ * shared keys concerns no other host. A round that omits all kinds only deletes live keys. */
 static inline bool omits_shared(unsigned omits)
 {
     return (omits & INPUT_SHARED) != 0;

@@ -1,4 +1,5 @@
-/* Staged files stay as they are, or go to an attempt (attempt.h), whose verdict ends the round. */
+/* Handles the result of WORK_STAGE. Either the installed files stay as they are, or an attempt
+ * (attempt.h) installs the staged files, and its verdict ends the round. */
 #include <inttypes.h>
 
 #include "log.h"
@@ -22,9 +23,9 @@ static void after_attempt_step(struct round_step *s)
         round_show(s, a->progress.state, &a->progress.reason);
     }
     if (a->files != FILES_PRESENT || a->has_reloaded) {
-        /* New files or a reload make the monitor test the service again. If this round may have
-         * missed an outage, the monitor treats it as a doubt, so a stream of changes cannot keep
-         * postponing its tests. */
+        /* New files or a reload make the monitor test the service again. monitor_hurry restarts the
+         * interval, so a stream of changes could keep postponing the test. If this round may have
+         * missed an outage, use monitor_doubt, which never postpones it. */
         const bool may_miss_outage = a->skips_verify || (a->is_live_only && s->facts->has_pages);
 
         round_call_monitor(s, may_miss_outage ? monitor_doubt : monitor_hurry);

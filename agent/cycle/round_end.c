@@ -1,4 +1,5 @@
-/* The end of a round: its outcome shows, and the next round begins at once, or after a timer. */
+/* Ends a round: puts its outcome into the status, and begins the next round at once or after a
+ * timer. */
 #include <inttypes.h>
 
 #include "log.h"
@@ -88,7 +89,6 @@ static void end_round(struct round_step *s, const struct finding *outcome)
     }
 }
 
-/* The outcome stays until something changes. */
 void round_rest(struct round_step *s, const struct finding *outcome)
 {
     s->c->failures = s->c->round.omits == 0 ? 0 : s->c->failures;

@@ -129,8 +129,9 @@ void round_after_render(struct round_step *s)
     struct cycle_round *r = &c->round;
     const struct cycle_event *e = s->event;
 
-    /* The shrink guard ignores lines lost through live keys, which it can tell only with kept
-     * values. It never judges the cohort's earlier, accepted values. */
+    /* The shrink guard (shrink_max) must ignore lines that are lost through live keys. It can
+     * recognize such a change only by the kept values, so without them it is off for a service with
+     * live keys. It is also off for earlier values that the cohort has accepted. */
     r->is_guarded = r->past == NULL && (!s->facts->has_live_keys || c->values.kept != NULL);
     if (r->wanted != NULL) {
         take_change(s);

@@ -68,8 +68,8 @@ static void ask(struct round_step *s)
     wish->is_shrunk = staged->is_shrunk;
     wish->is_proven = cycle_values_are_proven(&c->values, s->facts->proof, c->round.wanted);
     wish->is_tested_version = s->facts->proof != NULL;
-    /* If this host is a newcomer, no canary has tested its combination of groups. It still
-     * trusts the proof if it has no files yet, since it has nothing to lose. */
+    /* If this host is a newcomer, no canary has tested its combination of groups. It still trusts
+     * the record of tests if it has no files yet, since it has nothing to lose. */
     wish->is_proven = wish->is_proven && (wish->is_first || !s->facts->proof->is_newcomer);
     wish->is_revert = wish->is_proven && s->facts->proof->is_revert;
     wish->defined_at = s->facts->defined_at;
@@ -102,8 +102,8 @@ void round_stage_in_turn(struct round_step *s)
 }
 
 /* Returns whether the pending reload of the installed files must run before the change. Without
- * verify, only the reload shows whether the service is still down. With verify, a canary needs
- * it after a crash in its turn, since its service runs untested files. */
+ * verify, only the reload shows whether the service is still down. With verify, a canary needs the
+ * reload if its agent crashed during its turn, since its service may run untested files. */
 static bool must_reload_present_files(const struct round_step *s)
 {
     const enum rollout_role role = s->facts->has_verify ? ROLE_CANARY : ROLE_UNJUDGED;

@@ -1,6 +1,6 @@
 /* A round tells its rollout three things: whether this host can judge changes, its verdict if it
- * had a turn, and that it wants no turn now. A failed round with several kinds of keys says nothing
- * yet: each kind gets a round of its own first. */
+ * had a turn, and that it wants no turn now. A failed round with several kinds of keys gives no
+ * verdict yet: each kind first gets a round of its own, to find the kind at fault. */
 #include "round_verdict.h"
 
 static bool is_refusal(enum service_state state)
