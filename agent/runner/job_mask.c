@@ -1,5 +1,5 @@
-/* A mask costs a render of each service with secrets. So a timer joins the news of all services,
- * and the file is written only if it changes. */
+/* To build the mask, the agent must render each service with secrets. So a timer combines the
+ * changes of all services into a single update, and the file is written only if it differs. */
 #include "job_mask.h"
 
 #include "state_queue.h"
@@ -23,7 +23,8 @@ static void save(struct job_mask *m, struct bytes text)
         return;
     }
     m->saved_hash = hash;
-    state_queue_call(m->dir, remove_file, STATE_JOB_MASK); /* a failed write leaves no old mask */
+    /* Remove the file first, so that a failed write cannot leave an outdated mask behind. */
+    state_queue_call(m->dir, remove_file, STATE_JOB_MASK);
     if (text.len > 0) {
         state_queue_replace(m->dir, STATE_JOB_MASK, text);
     }

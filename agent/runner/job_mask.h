@@ -1,6 +1,6 @@
-/* A job runs outside the agent, and with report_output it writes its output to the store itself.
- * It must hide secrets there, but does not know them. So the agent keeps the host's mask in a
- * private file, as long as the host has such a job.
+/* A job runs outside the agent, and with report_output it writes its output to the store itself. It
+ * must hide secrets there, but does not know them. So while the host has a job with report_output,
+ * the agent keeps the texts to hide (the mask, see mask.h) in a private file.
  *
  * Example: a backup job prints the database password. The job's wrapper reads this file, and
  * masks the password before it reports the output. */

@@ -1,6 +1,7 @@
-/* The loop of a runner. Each callback turns its result into an event for `step`, which heeds the
- * notices of the cycle, and starts its work. Work that ends at once gives the next event. No
- * decision about a change is made here. runner_impl.h lists the parts that do the work. */
+/* The loop of a runner. Each callback turns its result into an event for `step`, which passes the
+ * event to the cycle. The cycle answers with an action: notices to handle, and work to start. Work
+ * that ends at once gives the next event. No decision about a change is made here. runner_impl.h
+ * lists the parts that do the work. */
 #include <inttypes.h>
 
 #include "clock.h"

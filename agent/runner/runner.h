@@ -23,8 +23,9 @@
 
 struct runner;
 
-/* Selects services for a question about setups: the services with an earlier name, all other
- * services, or all services. The first two cover only services with the same version. */
+/* Selects the services whose setups has_due_setup looks at: the services whose names sort before
+ * the caller's, all other services, or all services. The first two cover only services that are on
+ * the same version as the caller. */
 enum setup_circle { SETUPS_BEFORE, SETUPS_OF_OTHERS, SETUPS_ALL };
 
 /* Shared by all runners of an agent, and borrowed. `data` is that of runner_new. */
@@ -48,8 +49,8 @@ struct runner_env {
     /* Returns whether other services still write files. A reload then waits briefly for
      * runner_go_on. */
     bool (*others_write)(void *data);
-    /* Returns whether other services still stage a version. The checks then wait for
-     * runner_check_step. */
+    /* Returns whether other services have yet to find out which of their files the version changes.
+     * The checks then wait for runner_check_step. */
     bool (*others_stage)(void *data);
     void (*list_step)(void *data, struct step_files *ret); /* calls runner_add_to_step for others */
     const struct finding *(*awaits_version)(void *data);   /* as in struct cycle_facts */
@@ -76,8 +77,8 @@ struct runner_env {
 struct runner *runner_new(const struct runner_env *env, struct service *s_consume, void *data);
 /* Ends checks and verifications, and waits for a reload. on_stopped follows, later. */
 void runner_stop(struct runner *r);
-/* Loads the kept values, and joins the rollout. Call this for a service of the configuration,
- * but not for a service that only a tryout has. */
+/* Loads the kept values, from which the installed files were rendered, and joins the rollout. Call
+ * this for a service of the configuration, but not for a service that only a tryout has. */
 void runner_configure(struct runner *r);
 /* Offers an earlier definition, right after runner_configure. The runner adopts it if the
  * installed files come from it. */
@@ -88,31 +89,33 @@ void runner_set_service(struct runner *r, struct service *s_consume);
 /* Reports an error in the newest configuration, while the previous definition stays in use. NULL
  * clears the error. */
 void runner_set_config_error(struct runner *r, const char *text);
-/* Hands an event to its cycle. */
+/* Passes an event to the runner's cycle. */
 void runner_tell(struct runner *r, struct cycle_event e);
 /* Sends EVENT_WAKE or EVENT_RETRY to the cycle. It does nothing during a tryout. */
 void runner_wake(struct runner *r, enum cycle_event_kind kind);
-/* Returns whether the crashed unit is a dependent that may still retry after this runner's change.
- */
+/* A change may interrupt units that depend on this service's units. Returns whether the crashed
+ * unit is such a dependent, and is still within the grace period in which it may exit and
+ * restart. */
 bool runner_take_retry(struct runner *r, const char *unit);
 /* Tells the cycle of a crashed unit, unless the unit belongs to other services. If is_retry is
  * set, the crash counts only if this service has changed the unit's files. */
 void runner_take_crash(struct runner *r, const char *unit, bool is_retry);
 /* Continues a cycle that waits for other services' files or for a drain, if the wait is over. */
 void runner_go_on(struct runner *r);
-/* Begins the drain of the definition in use, if it has this option. */
+/* Begins to take the service out of its balancers, if its definition has the option `drain`. */
 void runner_claim_drain(struct runner *r);
 
 /* Call this when the site no longer has the service. The next round removes its given-up files,
  * and reloads. runner_set_service cancels this. */
 void runner_retire(struct runner *r);
 
-/* Brings the runner to rest for a pause. Returns whether it is at rest already. */
+/* For a pause of the host: ends the runner's wait for its turn in a rollout. Returns whether the
+ * runner is idle already. */
 bool runner_yield(struct runner *r);
 /* Makes `decree why` skip the journal lines of this service before since_ms, a wall time. */
 void runner_skip_journal(struct runner *r, uint64_t since_ms);
 
-/* ---- the step of a turn (step_files.h) ---- */
+/* ---- the changed files of all services in a turn (step_files.h) ---- */
 
 /* Returns whether the runner installs a version, and has not found its changed files yet. */
 bool runner_is_staging(const struct runner *r);
@@ -139,16 +142,17 @@ bool runner_has_setup(const struct runner *r);
 struct monitor *runner_monitor(struct runner *r);
 struct monitor_facts runner_monitor_facts(const struct runner *r);
 void runner_wake_monitor(struct runner *r);
-/* Calls monitor_forgive, and sets the timer anew. */
+/* Makes the monitor forget the failures so far, since their cause is gone. */
 void runner_forgive(struct runner *r);
 /* Ends an apply's watch of the service, and cancels the watch's running health test. */
 void runner_unwatch(struct runner *r);
 /* Call this when an apply begins. The next answers of the verify URLs become its baseline. */
 void runner_forget_pages(struct runner *r);
-/* Returns how many URLs of this baseline are excused, and so cannot test the apply. */
+/* Returns how many URLs of this baseline are excused, usually because they failed already. Verify
+ * ignores these URLs, so they cannot test the apply. */
 int64_t runner_count_excused_pages(const struct runner *r);
-/* Returns whether any verify URL worked in the last survey. During a tryout, the survey before
- * the change counts. */
+/* Returns whether any verify URL worked in the last survey, a run that requests all URLs. During a
+ * tryout, the survey before the change counts. */
 bool runner_has_working_page(const struct runner *r);
 
 /* ---- questions ---- */

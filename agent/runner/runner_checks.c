@@ -1,5 +1,6 @@
-/* Runs the checks of a change: in a trial if the host allows that, and else around the swap. After
- * a failure, the sieve looks for new instances of the catalog that are to blame.
+/* Runs the checks of a change. They run in a trial if the host allows mounts, and otherwise on the
+ * staged files or after the swap. If a check fails, the sieve (instance_sieve.h) tests whether new
+ * instances in the catalog are the cause.
  *
  * In a turn, the trial also has the files of the version's other services. So no check begins
  * before each of them has found its changed files, and none swaps before all checks have ended. */
@@ -23,7 +24,7 @@ static struct cycle_event checks_event(struct runner *r, bool has_passed)
         .command.timed_out = !has_passed && run->command.timed_out};
 }
 
-/* Many containers allow no mounts, so a single warning is enough. */
+/* Warns that no trial is possible. This is normal in many containers, so it warns only once. */
 static void note_no_trial(struct runner *r)
 {
     if (!finding_is_set(&r->no_trial)) {
@@ -99,7 +100,7 @@ static void on_checks(struct check_run *run)
     }
 }
 
-/* ---- the step ---- */
+/* ---- the files of all services in a turn ---- */
 
 bool runner_is_staging(const struct runner *r)
 {

@@ -79,7 +79,7 @@ bool runner_awaits_drain(const struct runner *r)
     return drains_wait(r->env->drains, claimant_of(r));
 }
 
-/* ---- the signs of a change ---- */
+/* ---- the health tests of a change ---- */
 
 static void on_verify(struct service_command *c)
 {
@@ -118,7 +118,7 @@ void runner_start_alone(struct runner *r, const struct cycle_action *a)
     }
 }
 
-/* ---- the signs of the monitor ---- */
+/* ---- the health tests of the monitor ---- */
 
 static void end_monitored_run(struct service_command *c)
 {
@@ -183,8 +183,8 @@ static void start_monitored_verify(struct runner *r, const struct service *s)
     const bool keeps_output =
         r->cycle.status.whole.state == SERVICE_OK || r->cycle.monitor.watch.crashes_max > 0;
 
-    /* In exec mode, the monitor's verify knows the program only while the program has not
-     * started yet, so that this does not count as a failure. */
+    /* In exec mode, the program may not have started yet. Only then does the monitor's verify get
+     * the program, so that it can tell this case from a failure. */
     r->signs.verify.program = program != NULL && program_is_unstarted(program) ? program : NULL;
     r->signs.verify.output_fd = keeps_output ? r->env->command.output_fd : -1;
     r->signs.verify.stamp = r->stamp;

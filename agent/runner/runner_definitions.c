@@ -105,8 +105,8 @@ static void adopt_values(struct runner *r)
         known != NULL ? inputs_ref(known) : saved_values_load(r->env->dir, r->s->name);
     struct inputs *kept = before != NULL ? service_adopt_inputs(r->s, before) : NULL;
 
-    /* A service from the store may forget its refused values here, since its record still knows
-     * the refused files. */
+    /* A service from the store forgets its refused values here. It still does not retry the refused
+     * files, since its record on the disk remembers them. */
     cycle_adopt_values(&r->cycle, kept, r->s->group != NULL);
     if (kept != NULL && has_kept_definition(r, kept)) {
         service_replace(&r->kept, r->s);
@@ -115,7 +115,7 @@ static void adopt_values(struct runner *r)
     }
 }
 
-/* Also runs whenever r->s is replaced, or follows other scopes. */
+/* This also runs whenever r->s is replaced, or the service begins to follow other keys. */
 void runner_configure(struct runner *r)
 {
     static const struct rollout_handler handler = {

@@ -1,5 +1,6 @@
 /* Fills struct cycle_facts before each step of the cycle. The facts come from the definition in
- * use, and either from the stored site and the rollout, or from the terms of a tryout. */
+ * use, and either from the stored site and the rollout, or from the inputs that a tryout has set
+ * (struct runner_terms). */
 #include "clock.h"
 #include "runner_impl.h"
 #include "service_facts.h"
@@ -43,7 +44,7 @@ static struct cycle_facts facts_by_store(const struct runner *r)
     if (r->cycle.values.wish.is_revert) {
         f.settle_ms = 0;
     }
-    /* As in consul-template, first files do not wait. */
+    /* As in consul-template, the first files of a service are written without the quiet time. */
     if (env->is_once || (r->feed.s->is_confd && r->times.file_changed_ms == 0)) {
         f.quiet_min_ms = 0;
     }

@@ -99,8 +99,8 @@ void runner_start_job(struct runner *r, const struct cycle_action *a)
     file_job_start(&r->job, a->work);
 }
 
-/* Lists the world-readable files with secrets. It runs only when the files stay, since a change
- * may still fail until then. */
+/* Lists the world-readable files with secrets. Call this only once the files are final, since a
+ * change may still be rolled back until then. */
 static void note_exposures(struct runner *r)
 {
     arena_deinit(&r->guards.exposed.memory);
@@ -169,8 +169,9 @@ static void accept_instances(struct runner *r)
     }
 }
 
-/* Starts another round after a removal, so that the status reports any spared edits. A written
- * file would cause such a round by itself, but a removed file does not. */
+/* A change may have left files with edits by hand in place, and only the next round reports them in
+ * the status. A written file causes this round by itself, but a removed file does not. So this
+ * starts the round after a removal. */
 static void report_spared_edits(struct runner *r)
 {
     const struct change *c = &r->job.change;

@@ -1,6 +1,7 @@
-/* The private state of a runner, and its internal functions. Each file does one kind of the
- * cycle's work, and owns the members of struct runner that are listed under its name. It hands
- * its results to the loop in runner.c as events.
+/* The private state of a runner, and its internal functions. Each file does one kind of the cycle's
+ * work, and owns the members of struct runner that are listed under its name. It hands its results
+ * to the loop in runner.c as events. The *terms* are the definition and the values that a tryout
+ * gives the runner (runner_tryout.h).
  *
  * Example: for WORK_RELOAD, runner.c calls runner_start_reload. When the last command ends,
  * runner_reloads.c passes EVENT_DONE to runner_take. */
@@ -35,10 +36,11 @@ struct runner_shown {
 struct runner_signs {
     struct service_command verify;
     struct instance_check instance;
-    struct cycle_action deferred; /* a verify or a swap that waits for the end of the run */
+    /* Work of the cycle, such as a swap, that waits until the monitor's verify has ended. */
+    struct cycle_action deferred;
 };
 
-/* The URLs of a verify, with their values. All is owned. */
+/* The URLs of a verify, with their values filled in. The struct owns all members. */
 struct url_list {
     char **words; /* the URLs; the list ends with NULL */
     struct str_list with_values;
@@ -72,10 +74,11 @@ struct runner_conditions {
 };
 
 struct runner_setup {
-    /* The state of the service's own setup. A new definition makes it due, until a round finds
-     * that it need not run. */
+    /* The state of the service's own setup. A new definition with a setup that has not succeeded
+     * here makes it SETUP_DUE, until a round finds that the setup need not run. */
     enum { SETUP_SETTLED, SETUP_DUE, SETUP_FAILED } state;
-    /* SETUP_WAS_DONE: the host had run its text already, as after a rename of the service. */
+    /* SETUP_WAS_DONE means that the host had run the same script already, for example before the
+     * service was renamed. */
     enum { SETUP_UNSEEN, SETUP_IS_RUN, SETUP_WAS_DONE } origin;
     bool is_waiting; /* the round waits for the setup of this or another service */
     unsigned run;    /* the number that setups_begin has returned */
@@ -93,16 +96,16 @@ struct runner_updates {
     char *why_reloaded; /* owned, or NULL */
 };
 
-/* The dependents which exit after a change, and which systemd starts again. */
+/* Dependent units may exit after a change, and systemd then starts them again. */
 struct runner_retries {
     struct unit_grace grace;
     struct str_list exited;
-    bool has_news; /* a further exit since the monitor has begun to wait */
+    bool has_news; /* a unit has exited since the monitor's last test began */
 };
 
 struct runner_units {
     struct runner_restarts restarts;
-    bool has_tasks;              /* changed files of systemd wait for unit_helper.h */
+    bool has_tasks;              /* changed unit files have tasks pending (unit_helper.h) */
     struct str_list owned;       /* the service units of the last render */
     struct str_list changed;     /* the units in the note NOTE_CHANGED (unit_notes.h) */
     bool has_unwatched;          /* NOTE_UNWATCHED has units */
@@ -110,8 +113,9 @@ struct runner_units {
     uint64_t version_began_ms;   /* when the installation of the version began, in wall time */
     struct str_list interrupted; /* the units in the note NOTE_INTERRUPTED */
     struct command note, apply, judge; /* the steps for units around the running reloads */
-    struct str_list named;  /* arguments for these steps, such as the units of the reloads */
-    struct str_list spared; /* stopped units that the live keys of this round have left alone */
+    struct str_list named; /* arguments for these steps, such as the units of the reloads */
+    /* The stopped units that this round has not started, since only live keys have changed. */
+    struct str_list spared;
     struct runner_retries retries;
 };
 
@@ -146,7 +150,7 @@ struct runner {
     struct service *installed; /* the definition of the last committed files */
     /* the previous definition from the store, until the new verify has passed */
     struct service *former;
-    struct service *kept; /* has the templates of the kept values */
+    struct service *kept; /* the definition whose templates belong to the kept values */
     bool is_retired, will_retire;
     char *cohort; /* owned */
     struct rollout *rollout;
@@ -211,7 +215,8 @@ static inline bool runner_is_retired(const struct runner *r)
     return runner_has_terms(r) ? r->terms.is_retired : r->is_retired;
 }
 
-/* A function with `ret` returns true if its work has ended at once, with that event. */
+/* A function with the parameter `ret` returns true if its work has ended at once. *ret is then the
+ * event with the result. */
 
 /* ---- runner_excuses.c ---- */
 
@@ -234,7 +239,7 @@ void runner_show_status(struct runner *r);
 void runner_begin_round(struct runner *r);
 /* Returns whether the runner must remember the values of the installed files. */
 bool runner_keeps_values(const struct runner *r);
-/* Heeds the notices about the stored definition and its values. */
+/* Handles the cycle's notices about the stored definition and its values. */
 void runner_note_stored(struct runner *r, unsigned notices);
 
 /* ---- runner_values.c ---- */
@@ -254,7 +259,7 @@ void runner_before_render(struct runner *r, const struct cycle_action *a);
  * files are then freed, and an event follows later. */
 bool runner_awaits_setup(struct runner *r, const struct cycle_action *a);
 enum setup_phase runner_setup_phase(const struct runner *r, const struct cycle_action *a);
-/* Returns whether the current text of the setup has run for this service. */
+/* Returns whether the current setup script has run for this service. */
 bool runner_has_run_setup(const struct runner *r);
 
 /* ---- runner_files.c ---- */
@@ -308,8 +313,8 @@ void runner_find_unit_tasks(struct runner *r);
 void runner_watch_units(struct runner *r);
 /* Surrounds the chosen reloads with the steps for units. */
 void runner_add_unit_steps(struct runner *r);
-/* Returns whether the last of these steps, which judges the units, has any work. Ask after the
- * other reloads. */
+/* Returns whether the last step of runner_add_unit_steps, which tests the units, has any work. Call
+ * this after the other reloads have run. */
 bool runner_needs_unit_judge(const struct runner *r);
 /* Stops the units found by the file job of WORK_STOP_UNITS. */
 void runner_stop_units(struct runner *r);
@@ -318,7 +323,7 @@ bool runner_monitors_units(const struct runner *r);
 /* Starts the grace period in which dependent units may exit and retry. Call this just before the
  * step that judges the units. */
 void runner_begin_grace(struct runner *r);
-/* Runs UNITS_RUNNING for the monitor. `done` calls runner_end_unit_test. */
+/* Starts the monitor's test of whether the units run. `done` must call runner_end_unit_test. */
 void runner_start_unit_test(
     struct runner *r, const struct service *s, void (*done)(struct service_command *c));
 void runner_end_unit_test(struct runner *r);

@@ -1,8 +1,9 @@
-/* Runs a `verify` with URLs (verify_pages.h). A *survey* asks all pages, and its answers become the
- * baseline of the next change. All other runs compare the pages with such a baseline.
+/* Runs a `verify` with URLs (verify_pages.h). A *survey* requests all pages, and its answers become
+ * the baseline of the next change. All other runs compare the pages with a baseline. A page that is
+ * *excused* in the baseline, usually because it failed already, cannot fail the change.
  *
- * An apply has a baseline of its own, from the plan or from just before its swap. Later surveys
- * leave it alone, since they would excuse the harm of the version. */
+ * An apply has a baseline of its own, from the plan or from just before its swap. Later surveys do
+ * not replace this baseline, since they would excuse the pages that the version has broken. */
 #include <inttypes.h>
 
 #include "argv.h"
@@ -128,8 +129,9 @@ static void mark_if_from_values(const struct url_list *list, struct page *page)
 static void choose_routes(struct runner *r, const struct service *s)
 {
     struct runner_pages *p = &r->pages;
-    /* If verify is unchanged, its pages must keep working over IPv4. A rollback is exempt, since
-     * nobody can edit the old verify to say that it means IPv6 alone. */
+    /* A page must not silently lose IPv4. So if verify is unchanged, its pages must keep working
+     * over IPv4. A rollback is exempt, since nobody can edit the old verify to ask for IPv6
+     * alone. */
     const bool needs_ipv4 = is_verify_unchanged(r, s) && !runner_excuses(r).unshared_pages;
 
     for (struct page *page = p->answers.items; page < p->answers.items + p->answers.n; page++) {
@@ -170,7 +172,8 @@ static bool is_excused(const struct runner *r, const struct page *page)
     if (runner_excuses(r).unshared_pages) {
         return !page_works(page) || !was_listed(r, page);
     }
-    /* A new host may come up during an outage, and its earlier answers say nothing. */
+    /* The service has had no files yet, so the answers before the change say nothing. Outside a
+     * tryout all pages are excused, since a new host may come up during an outage. */
     if (a->staged.revision == 0) {
         return !runner_has_terms(r);
     }
@@ -325,7 +328,8 @@ static bool needs_survey(const struct runner *r)
     return watched_as(r) != BASELINE_PASSES || r->pages.of_apply.n == 0;
 }
 
-/* The previous files need not serve a URL that came with the change. */
+/* After the previous files are back, this excuses each page that failed in the baseline. The
+ * previous files need not serve a URL that came with the change. */
 static void excuse_all_failures(struct pages *baseline)
 {
     for (size_t i = 0; i < baseline->n; i++) {

@@ -1,6 +1,6 @@
-/* Tells the program of its files: runs the reloads of a change in their order, each under the guard
- * which proves it (reload_guard.h). For live keys, `update` may take the place of the service's own
- * reload. */
+/* Makes the program load its new files. The reloads of a change run in their order, each under a
+ * guard that checks whether the reload has taken effect (reload_guard.h). For live keys, `update`
+ * may take the place of the service's own reload. */
 #include <inttypes.h>
 
 #include "argv.h"
@@ -107,9 +107,9 @@ static void log_success(struct runner *r, const char *deed, uint64_t took_ms)
 
 static void start_next(struct runner *r);
 
-/* Returns whether the next command runs even if the current command fails. If the failure is
- * ignored anyway, pending tasks for units need the remaining steps, since only the last step
- * completes them. */
+/* Returns whether the next command runs even if the current command fails. In some changes, such as
+ * the removal of a service, a failure is ignored anyway. Their remaining commands still run if
+ * tasks for units are pending, since only the last step completes these tasks. */
 static bool may_fail(const struct runner *r)
 {
     const bool is_ignored = runner_is_retired(r) || runner_is_off(r) || borrows_reload(r);
@@ -203,7 +203,7 @@ static struct str_list replaced_files(const struct runner *r)
     return paths;
 }
 
-/* hook_directory: NULL unless the command is the hook of `keys`. */
+/* hook_directory is NULL unless the command is the hook of `keys`. */
 static void run_command(struct runner *r, const char *hook_directory)
 {
     _cleanup_str_list_ struct str_list replaced = replaced_files(r);

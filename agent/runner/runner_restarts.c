@@ -1,5 +1,6 @@
-/* Fits the reloads of a service to its units (unit_rules.h): it adds the needed restarts,
- * and drops each command with nothing left to do. */
+/* Adjusts the reload commands of a service to the state of its units (unit_rules.h). It adds a
+ * restart if a unit still runs with the defaults of its package, and drops a command whose units
+ * are started or restarted anyway. */
 #include "runner_impl.h"
 #include "setup_record.h"
 #include "unit_rules.h"
@@ -7,8 +8,8 @@
 static bool has_first_files(const struct runner *r)
 {
     if (r->terms.undone != NULL) {
-        /* A rollback gives first files only if it removes a new service, whose restart it must
-         * undo. */
+        /* A rollback counts only if it removes a new service. The first files of this service have
+         * restarted the unit, so their removal must restart it again. */
         return r->terms.is_retired;
     }
     return !runner_is_retired(r) && setups_awaits_first_files(&r->job.change.record);
@@ -52,9 +53,9 @@ static bool fit_command(struct runner *r, const struct unit_command *c, struct u
     return is_needed;
 }
 
-/* The order is: the tasks for units, the added restarts, and then the commands from the first
- * that is still needed. Such a command may make a file for the daemon, as postmap does, so all
- * later commands stay too. */
+/* The tasks for units run first, then the added restarts, and then the service's own commands,
+ * beginning with the first that is still needed. This command may make a file that the daemon
+ * reads, as postmap does, so all later commands stay too. */
 void runner_add_restarts(struct runner *r)
 {
     _cleanup_unit_tasks_ struct unit_tasks tasks = {0};

@@ -1,15 +1,17 @@
 /* Lets a round wait for setups, after a first render has told whether the service is switched on.
  * The cycle stays in RENDERING meanwhile, and begins the round again afterwards.
  *
- * A package must come before its files: otherwise a rollback would delete the package's own file.
- * And one service may install the program of another. So new definitions wait for all setups of
- * their version, which run in the order of their services' names. Other rounds wait for nothing.
+ * A setup must install a package before the agent writes the package's configuration. Otherwise the
+ * agent would find no original there, and a rollback would delete the file. One service may also
+ * install the program of another. So new definitions wait for all setups of their version, which
+ * run in the order of their services' names. Other rounds wait for nothing.
  *
  * A late host only compares its files, and runs the setups in its turn.
  *
  * A rollback runs no setup, since somebody is waiting for the files. The setup is then *left*: the
- * host has the service's files, and has last started another text. A failed apply leaves it too. A
- * left setup runs only with an apply of the unchanged site, so it blocks no other change. */
+ * host has the service's files, but the last script that it has started for the service was a
+ * different script. A failed apply can have the same result. A left setup runs only when the
+ * unchanged site is applied again, so it blocks no other change. */
 #include "runner_impl.h"
 
 /* ---- whether a setup concerns the round ---- */
@@ -113,7 +115,8 @@ static void fail_round(struct runner *r)
         (struct cycle_event){.kind = EVENT_DONE, .failure = SERVICE_CHECK_FAILED, .reason = why});
 }
 
-/* A hanging setup must block neither an apply, nor a pause, nor the correction of its text. */
+/* Returns whether the round must stop waiting for a setup. A hanging setup must not block an apply,
+ * a pause, or a new definition that corrects the script. */
 static bool has_other_work(const struct runner *r)
 {
     if (r->cycle.halt != HALT_NONE) {

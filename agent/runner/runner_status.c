@@ -1,5 +1,6 @@
-/* What a runner shows of its service. A wrong configuration comes first, then a lack of values, and
- * then the outcome of the cycle. A paused host and a removed service need no values. */
+/* Finds the reported status of a runner's service. An error in the configuration takes precedence,
+ * then a lack of values, and then the outcome of the cycle. A paused host and a removed service
+ * need no values. */
 #include "clock.h"
 #include "runner_impl.h"
 #include "saved_values.h"
@@ -184,8 +185,8 @@ void runner_fill_mask(struct runner *r, struct mask *mask)
     add_inputs(r, r->terms.s, r->terms.values, mask);
 }
 
-/* After a refusal, the span ends when the refusal began to show, since later lines come from the
- * previous files. */
+/* After a refusal, the span ends when the status changed to the refusal. Later lines of the journal
+ * come from the program with its previous files. */
 struct journal_span runner_journal_span(const struct runner *r)
 {
     const struct runner_times *t = &r->times;

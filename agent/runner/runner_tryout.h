@@ -19,7 +19,8 @@ struct runner_terms {
     struct inputs *values; /* NULL if nothing is to be rendered */
     struct attempt_policy policy;
     struct checkpoint *checkpoint; /* or NULL */
-    struct change *undone; /* files that have just come back, for the next reload; or NULL */
+    /* The files just restored by a rollback, which the next reload is for; or NULL. */
+    struct change *undone;
     bool is_retired;
     struct wanted_paths *paths; /* or NULL */
     /* the terms install a version, so refused files and instances get a new try */
@@ -44,8 +45,9 @@ void runner_release(struct runner *r);
 /* Replaces the values of the terms after live keys have changed, and wakes the cycle. */
 void runner_set_values(struct runner *r, struct inputs *values);
 
-/* Notes that a version which is not stored has reached a working program. The note outlasts the
- * agent. It ends when the version is stored, or when the service is seen to work again. */
+/* A failed apply may leave a previously working program down. This flag is set when a working
+ * program gets the files of a version that is not stored. The flag is saved on the disk. It is
+ * cleared when the version is stored, or when the service is seen to work again. */
 void runner_set_left_down(struct runner *r, bool is_left_down);
 bool runner_is_left_down(const struct runner *r);
 
@@ -62,8 +64,9 @@ void runner_set_terms(struct runner *r, const struct runner_terms *terms);
 /* Records that the installed files, which have these values, are final. `revision` is the
  * revision of their version, or 0 if the version has not changed. */
 void runner_keep_files(struct runner *r, struct inputs *values, int64_t revision);
-/* Returns the kept values with the newest live keys; the caller must unref them. Returns NULL if
- * these keys have not changed, or cannot be rendered with the previous templates. */
+/* For a rollback: returns the values from before the tryout, with the newest live keys. The caller
+ * must unref them. Returns NULL if the live keys have not changed, or cannot be rendered with the
+ * previous templates. */
 struct inputs *runner_moved_values(const struct runner *r);
 
 /* ---- questions ---- */

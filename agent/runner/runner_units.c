@@ -202,9 +202,9 @@ void runner_stop_units(struct runner *r)
 
 /* ---- around the reloads ---- */
 
-/* Returns the systemd verbs whose units get their dependents noted before the reload. For live
- * keys only restarts count: such changes must be quick, and a reload or an `update` interrupts
- * no other unit. */
+/* Before a reload, a step notes the dependents of the units that the reload may interrupt. This
+ * returns the systemd verbs that need this step. For live keys only restarts count: these changes
+ * must be quick, and a reload or an `update` interrupts no other unit. */
 static unsigned verbs_to_note(const struct runner *r)
 {
     if (!r->reloads.is_live) {
@@ -291,7 +291,7 @@ bool runner_needs_unit_judge(const struct runner *r)
     if (r->reloads.is_back) {
         return u->changed.n > 0;
     }
-    /* A version that restarts or owns units needs the step too, for its remarks about unproven
-     * units and to judge jobs. */
+    /* A version that restarts or owns units needs the step too, since the step reports the units
+     * whose health it cannot prove, and judges the jobs. */
     return r->terms.is_new_version && (r->s->reload.units.restarts || service_owns_units(r->s));
 }

@@ -43,8 +43,8 @@ static void note_condition(struct runner *r, bool is_off)
     r->env->on_condition(r->data);
 }
 
-/* Takes the service's condition from the record of the installed files. It is used during a
- * pause, and when the condition cannot be rendered. */
+/* Reads from the record of the installed files whether the service is switched off. This is needed
+ * during a pause, and when the condition (`when`) cannot be rendered. */
 static void load_condition(struct runner *r)
 {
     _cleanup_record_set_ struct record_set record = record_store_service(r->env->dir, r->s->name);
@@ -172,8 +172,8 @@ static bool on_key(struct feed *feed, struct bytes key)
             (c->values.tried != 0 || !rollout_change_is_empty(&c->values.wish.change)));
 
     if (!is_seen && r->stored->group != NULL) {
-        /* The layers of a host and its groups contain the keys of all services, so ignore the
-         * keys of other services. */
+        /* The prefixes with the values of a host and of its groups hold the keys of all services,
+         * so ignore the keys of other services. */
         return false;
     }
     if (service_kind_of(r->stored, key) == INPUT_SHARED) {
@@ -258,7 +258,8 @@ static void on_news(struct feed *feed, enum feed_news news)
         break;
     case FEED_REPLANNED:
         if (r->cycle.state != CYCLE_STOPPED && !runner_has_terms(r)) {
-            runner_configure(r); /* earlier values that the rollout has read lack the new scopes */
+            /* The rollout may have read earlier values, which lack the newly followed keys. */
+            runner_configure(r);
             runner_take_kind(r, EVENT_RESTART);
         }
         break;

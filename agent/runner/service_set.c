@@ -398,8 +398,9 @@ bool service_set_has_new_commands(
     return true;
 }
 
-/* A late host keeps a removed service, so that it still has all of its previous version after a
- * failure. But two services must never write the same file. */
+/* Returns whether a removed service must keep running. A late host keeps the service, so that the
+ * previous version is still complete if the new version fails. The exception is a service whose
+ * file another service writes already. */
 static bool outlives_removal(const struct service_entry *dropped)
 {
     bool is_late = false;
@@ -526,7 +527,8 @@ static void take_faults(struct service_set *set, struct services_config *c)
     }
 }
 
-/* A service with a wrong configuration keeps its record, and so does an ending service. */
+/* Returns whether the saved state of this service is still needed. A service with a wrong
+ * configuration needs it too, and so does a service that is still stopping. */
 static bool has_service(const struct service_set *set, const char *name)
 {
     service_set_for_each_with_guests (e, set) {

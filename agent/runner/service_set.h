@@ -30,7 +30,8 @@ struct service_entry {
     bool was_redefining;      /* a new definition had no outcome at the last report */
     enum service_state state; /* as it was last reported */
     struct service_line_memo memo;
-    int64_t current_until; /* it has had the newest files up to this revision; 0: unknown */
+    /* The service is known to have had the newest files up to this revision; 0 if unknown. */
+    int64_t current_until;
 
     /* These members are used during a tryout. */
     bool is_guest; /* only the turn's version has this service */
@@ -94,12 +95,13 @@ void service_set_release(struct service_entry *e, bool has_files);
 void service_set_end_stop(struct service_entry *e);
 /* Returns the finding to show while the service waits for a missed version, or NULL. */
 const struct finding *service_set_awaits_version(const struct service_entry *e);
-/* Undoes the remains of the change of a new service, after a crash or a full disk has cut the
- * change short. */
+/* Removes the files that a new service has left behind, after a crash or a full disk has
+ * interrupted its installation. */
 void service_set_take_back(struct service_set *set, const struct service *s);
 /* Adds a service that a missed version has removed, while this late host still has its files. */
 void service_set_add_dropped(struct service_set *set, const struct service *s);
-/* Ends the removed services, as far as the host no longer waits for the version without them. */
+/* A late host keeps a removed service running until it has taken the version that removes the
+ * service. This ends each removed service that need not wait any longer. */
 void service_set_end_dropped(struct service_set *set);
 /* Asks all runners to stop. The entries end later. */
 void service_set_stop(struct service_set *set);
@@ -137,7 +139,8 @@ bool service_set_take_outcomes(struct service_set *set);
 
 /* The callback for drains_new: continues the services that wait for a drain. */
 void service_set_take_drain_news(void *set);
-/* For announcer_tell_failures: hurries the verify of the service with this instance. */
+/* The callback for announcer_tell_failures. The check of this instance has failed, so its service
+ * runs verify sooner. */
 void service_set_doubt(void *set, const struct announce_spec *spec);
 
 #endif

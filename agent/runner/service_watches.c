@@ -67,7 +67,9 @@ static bool lacks_first_files(const struct service_set *set, const char *unit)
     return false;
 }
 
-/* Once a started unit has the files of all its services, a later service must not restart it. */
+/* A unit that a setup has started runs with the defaults of its package, so the first files of a
+ * service restart it. Once all services of the unit have their files, this removes the unit from
+ * the setup's record, so that a service added later does not restart it. */
 static void on_kept(void *data)
 {
     const struct service_entry *own = data;
@@ -112,7 +114,8 @@ static void init_setups(struct service_set *set)
 
 /* ---- crashes ---- */
 
-/* A dependent may belong to another service, which must not count its retries either. */
+/* A dependent unit may exit and restart during a change without counting as crashed. The unit may
+ * belong to another service, so all runners are asked first, and then all get the answer. */
 static void on_crash(void *data, const char *unit)
 {
     struct service_set *set = data;
