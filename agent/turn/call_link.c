@@ -1,12 +1,12 @@
 /*   the call ──> claim ──> answer, renew, look ... ──> the plan ends ──> read the proof
  *
- * The claim holds only if the call is as the host has seen it. So the command can take a call back,
- * and be sure that this host touches no file. The lease of the answer tells the command of a lost
- * host, and its renewal tells the host of a lost store.
+ * The claim succeeds only if the call is unchanged since the host has read it. So the command can
+ * withdraw an unclaimed call, and be sure that this host touches no file. The answer has a lease.
+ * If the lease expires, the command knows that the host is lost. If its renewal fails, the host
+ * knows that it has lost the store.
  *
- * The end of the plan says nothing yet. Only the proof tells whether the version is written.
- *
- * The proof is the record of tests that the command writes together with the version. */
+ * The plan ends both after a write and after a failure. So the host then reads the proof, which is
+ * the record of tests that the command writes together with the version. */
 #include "call_link.h"
 
 #include <inttypes.h>
@@ -221,7 +221,8 @@ static void beat(struct call_link *l, uint64_t now_ms)
 static void on_claimed(struct call_link *l, const struct v3_reply *reply)
 {
     l->has_failed = !v3_bool(reply->body, "succeeded");
-    if (l->has_failed) { /* the call may have changed, so the timer tries with its newest state */
+    /* The call may have changed, so the timer tries again with the newest call. */
+    if (l->has_failed) {
         if (reply->outcome != V3_OK) {
             log_warn("cannot take part in an apply: %s", reply->error);
         }

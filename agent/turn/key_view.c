@@ -1,5 +1,5 @@
-/* A mirror with its sync. The agent's own sync logs each trouble with the store, so this sync is
- * silent. */
+/* A view is a mirror, and a sync that fills it from the store. This sync logs nothing, since the
+ * agent's main sync logs each problem with the store already. */
 #include "key_view.h"
 
 static enum mirror_reach reach(const void *data, const char *scope)

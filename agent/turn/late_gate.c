@@ -1,7 +1,7 @@
 /* A service waits for a version if the version's record of tests (its proof) covers the service,
- * its files are older, and the host has had an earlier version in this group. So a new host
- * never waits. A service whose files do not change passes by itself, since its kept values get
- * the new revision.
+ * its files are older, and the host has had an earlier version in this group. So a new host never
+ * waits. If the version does not change the files of a service, the service stops waiting by
+ * itself, since its next round records the new revision.
  *
  * A host that the apply has skipped under max_failures is late too, and counts as having failed
  * the version. */
@@ -96,8 +96,9 @@ void late_gate_forget_failure(struct late_gate *g)
     }
 }
 
-/* A put held by the shrink guard is no reason for a try. Live keys change often, so they
- * count only after a failed check, whose repetition harms nobody. */
+/* While the shrink guard (shrink_max) holds the files, no changed key justifies another try of the
+ * failed version. Live keys change often, so they justify a try only after a failed check, which
+ * can be repeated without harm. */
 unsigned late_gate_corrections(const struct late_gate *g, const struct service_entry *e)
 {
     const struct late_record *r = &g->record;
@@ -149,9 +150,9 @@ static bool has_older_files(const struct service_entry *e, int64_t revision)
     return kept == NULL || (kept->version.revision != 0 && kept->version.revision < revision);
 }
 
-/* Returns whether the service must wait for the missed version. A removed service waits too, so
- * that it is not rendered with the values of a version without it. It does not wait if the host
- * has left its group. */
+/* Returns whether the service must wait for the missed version. A service that the version has
+ * removed waits too, since the version may have deleted the values that it reads. It does not wait
+ * if the host has left its group. */
 static bool lacks_version(const struct late_gate *g, const struct service_entry *e)
 {
     const int64_t revision = missed_revision(g, e->feed->s);

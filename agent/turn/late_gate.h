@@ -1,6 +1,7 @@
-/* A host that was away during an apply must take the missed version as a whole (late_host.h),
- * and not service by service. The gate stops the changes of its services until then; only live
- * keys pass. The gate also remembers whether the host has failed the version.
+/* A host that was away during an apply must take the missed version as a whole (late_host.h), and
+ * not service by service. Until then, the late gate holds back the changes of its services; only
+ * live keys pass. It also remembers whether the host has failed the version. It has nothing to do
+ * with the option --gate.
  *
  * Example: a host boots after an apply has changed nginx and its application. Both services
  * render their new files, and wait at the gate as `queued` until the host gives itself a turn. */
@@ -14,7 +15,7 @@
 struct late_gate {
     struct service_set *set;
     struct late_record record;
-    /* the finding for the services that wait because another has failed */
+    /* the status of the services that wait because another service has failed */
     struct finding other_failure;
     bool is_saved;
 };
@@ -28,8 +29,9 @@ void late_gate_deinit(struct late_gate *g);
 const struct finding *late_gate_of(struct late_gate *g, const struct service_entry *e);
 /* Returns whether the service has a change that waits at the gate. */
 bool late_gate_has_stopped(struct late_gate *g, const struct service_entry *e);
-/* Returns whether services wait at the gate, and no further service is on its way there. If all
- * have passed, the host is no longer late. */
+/* Returns whether services wait at the gate, and all other services have finished their rounds, so
+ * that the turn can begin. If no service needs to wait, this records that the host is no longer
+ * late. */
 bool late_gate_step(struct late_gate *g);
 
 /* Lets this service through the gate. It then takes the version as it would take a put. */

@@ -1,9 +1,9 @@
 /* Since the apply, the store may have got an untested or refused put. So the turn installs the
  * values of the version itself, and ordinary rollouts bring later puts afterwards.
  *
- * A service that cannot judge the version, for example because it is down, is waived: it takes
- * its files as it would take a put, which copes with a stopped program. The turn is then
- * repeated without it. */
+ * A service that cannot test the version, for example because it is down, is *waived*: it is left
+ * out of the turn, and takes its files as it would take a put. That works even if its program is
+ * stopped. The turn is then repeated without this service. */
 #include "late_host.h"
 
 #include "crash_watch.h"
@@ -146,8 +146,8 @@ static struct amount pace_of(const struct service_entry *e)
     return reloads_pace(any.s, restarts);
 }
 
-/* Returns the host's `order` label, from the installed definition if possible. A version may
- * have introduced an order that its rollback needs too. */
+/* Returns the service's `order` label, from the installed definition if it has a label. If the
+ * undone version has introduced the order, the rollback must follow this order too. */
 static const char *order_of(const struct service_entry *e)
 {
     const struct service *current = runner_installed(e->runner);

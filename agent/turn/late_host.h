@@ -43,7 +43,8 @@ bool late_host_step(struct late_host *l);
 void late_host_begin(struct late_host *l, struct tryouts *tryouts);
 /* Returns whether a newer version was written since the last late_host_step. */
 bool late_host_is_outdated(const struct late_host *l);
-/* Gives up the host's slot, and records a failure of the turn. Call this after tryouts_finish. */
+/* Gives up the host's place in the queue, and records a failure of the turn. Call this after
+ * tryouts_finish. */
 void late_host_end(
     struct late_host *l, enum call_result result, const struct turn_failure *failure);
 /* Gives up the host's place in the queue of late hosts. late_host_step may queue it again. */

@@ -12,7 +12,8 @@
 
 struct late_record {
     struct host_site base; /* the last site that the host has had as a whole */
-    int64_t revision;      /* the revision of the missed version, which the next members describe */
+    /* The revision of the missed version. The remaining members refer to this version. */
+    int64_t revision;
     struct finding failure;  /* not set unless the host has failed the version */
     char *service;           /* owned; the failed service, or "" or NULL for the whole host */
     int64_t failed_revision; /* the store's revision at the time of the failure */

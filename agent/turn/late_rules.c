@@ -1,5 +1,6 @@
-/* A late host has no coordinator. So it finds its own baseline, and the first late host of a group
- * goes alone, since a returning zone may differ from the version's testers. */
+/* A late host has no coordinator, so it tests its own health before the change. The first late host
+ * of a group takes the version alone, since the hosts of a returning zone may differ from the hosts
+ * that have tested it. */
 #include "late_rules.h"
 
 #include "scope.h"
@@ -16,8 +17,8 @@ struct host_call late_call(const struct version_proof *proof, const char *host)
         .repairs = proof->repairs,
         .role = CALL_FOLLOWER,
         .insists = true,
-        /* A forced version reaches all hosts at once, so they must not drain; nor may a single
-         * host. */
+        /* A drain must leave some host in the balancers. So the host does not drain if it is alone
+         * in its group, or if a forced rollback changes all hosts at once. */
         .drain = proof->is_forced || proof->n_hosts <= 1 ? DRAIN_STAYS : DRAIN_LEAVES};
 }
 
@@ -34,10 +35,10 @@ size_t late_width(struct amount pace, size_t n_hosts, bool has_one_passed)
     return pace.n == 0 ? SIZE_MAX : MAX(amount_of(pace, n_hosts), (size_t)1);
 }
 
-/* Returns the value of a key that the version was tested with, or NULL if the key is absent. A
- * put since the plan was not tested, so the files keep their value for now. A deletion that the
- * proof does not cover is taken only if the values at the version's revision are known, since it
- * may be newer. */
+/* Returns the value that the key had when the version was tested, or NULL if the key is absent. A
+ * put since the plan is untested, so for now the key keeps its value from the installed files. If
+ * the proof does not list a deletion, the key may have been deleted after the version. So the
+ * deletion counts only with has_history, when the values at the version's revision are known. */
 static const struct input *tested_input(const struct version_proof *proof,
     const struct input_pair *p, bool has_history, bool is_doubted)
 {
@@ -53,9 +54,9 @@ static const struct input *tested_input(const struct version_proof *proof,
     return p->before;
 }
 
-/* Returns whether a canary may have refused the creation or deletion of this key. Nothing tests
- * a forced version, so it must not bring such a change. Keys that the current definition cannot
- * see are exempt, since the version needs them. */
+/* Returns whether the creation or deletion of this key may be a put that a canary has refused. A
+ * forced rollback is not tested, so it must not bring this change along. Keys that the installed
+ * definition does not read are exempt, since the new definition needs them. */
 static bool may_be_refused(
     const struct version_proof *proof, const struct service *current, struct bytes key)
 {

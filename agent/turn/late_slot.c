@@ -1,6 +1,7 @@
-/* Late hosts stand in line by the revisions of their keys. A host puts the keys for all its groups
- * in one transaction, so all lines have the same order, and no two hosts wait for each other. The
- * keys have the host's lease, so a dead host leaves the line by itself. */
+/* Each late host puts a key, and the revisions of these keys give the order of the queue. A host
+ * puts the keys for all its groups in one transaction, so all queues have the same order, and no
+ * two hosts wait for each other. The keys have the host's lease, so a dead host leaves the queue by
+ * itself. */
 #include "late_slot.h"
 
 #include <inttypes.h>
@@ -147,8 +148,9 @@ static size_t width_of(const struct late_slot *s, const struct late_group *g)
     return late_width(g->pace, g->n_hosts, has_one_passed || g->is_forced);
 }
 
-/* Returns whether the host may go in this group. Without a limit it need not queue, unless a
- * command releases the hosts by their order: the command must see each host in the queue. */
+/* Returns whether this group's queue lets the host take the version. If any number of hosts may go
+ * at once, the host need not join the queue. The exception is a rollback that releases the hosts by
+ * their `order` labels, since the command must then see each host in the queue. */
 static bool has_turn(const struct late_slot *s, const struct line *line, size_t width)
 {
     if (width == SIZE_MAX && line->released == NULL) {

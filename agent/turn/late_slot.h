@@ -41,8 +41,8 @@ void late_slot_want(
 void late_slot_heed_order(struct late_slot *s, const char *order);
 /* Returns whether the host may take the version now. Call it after each event. */
 bool late_slot_step(struct late_slot *s, struct standing standing);
-/* Leaves all queues. After passing, the host gives its lease, to tell the other late hosts so.
- * Any other host gives 0. */
+/* Leaves all queues. If the host has passed, `lease` is its lease, and a key with this lease tells
+ * the other late hosts of the success. Otherwise `lease` is 0. */
 void late_slot_leave(struct late_slot *s, int64_t lease);
 /* The loop must run once more before the struct is freed. */
 void late_slot_close(struct late_slot *s);

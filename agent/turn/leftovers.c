@@ -1,6 +1,7 @@
-/* An upgrade may restart all agents during a bake. If each rolled back and took the version again,
- * all programs would restart together, twice. So the files stay, and the next agent claims the same
- * call and finds them right. Without a call it rolls back, after the earlier waves. */
+/* An upgrade may restart all agents during a bake. If each agent rolled back and took the version
+ * again, all programs would restart together, twice. So the files stay, and the next agent process
+ * claims the same call and finds that the files need no change. If no call comes, it rolls back,
+ * but first gives the hosts of the earlier waves time for their own rollbacks. */
 #include "leftovers.h"
 
 #include "log.h"

@@ -5,9 +5,9 @@
  *     canary   the proposed site, while a service has files that the saved site lacks
  *     held     the call and the values, if a stopping agent has left the version's files in place
  *
- * Without `held`, the next agent rolls everything back at its start. With it, the agent keeps the
- * files of that call until it knows what has become of the apply. For example, it commits them if
- * the version was written while the agent was down. */
+ * Without `held`, the next agent rolls everything back at its start. With `held`, it keeps the
+ * version's files until it knows the outcome of the apply. For example, it commits them if the
+ * version was written while the agent was down. */
 #ifndef DECREE_AGENT_LEFTOVERS_H
 #define DECREE_AGENT_LEFTOVERS_H
 

@@ -1,5 +1,5 @@
-/* The watch hands each question to the planner and to `why`, and each call to the turn. All three
- * answer under the same lease. */
+/* The watch passes each question to the planner and to the module for `decree why`, and each call
+ * to the turn. All three write their answers with the same lease. */
 #include "plan_desk.h"
 
 #include "planner.h"

@@ -14,7 +14,7 @@
 
 struct plan_desk;
 
-/* The set must outlive the desk, and the reporter its plan_desk_stop. */
+/* The set must outlive the desk. The reporter must stay valid until plan_desk_stop. */
 struct plan_desk *plan_desk_new(struct service_set *set, const struct reporter *reporter);
 /* Takes over the turn of the previous agent process; see turn_shell_recover. */
 void plan_desk_recover(struct plan_desk *d, struct leftovers *leftovers);

@@ -44,9 +44,10 @@ struct attempt_policy tryout_policy(const struct tryout *h)
 static enum tryout_work prepare(struct tryout *h, const struct tryout_facts *f)
 {
     struct monitor *m = &h->cycle->monitor;
-    /* A service that fails already usually makes the host unfit for the test. This does not
-     * apply if the call insists, or brings an earlier baseline: the host may fail only because
-     * other hosts have changed by now. */
+    /* If a service fails already, the host usually cannot test the version. There are two
+     * exceptions. The call may insist that failing services take the version too. Or the call may
+     * carry the host's health from the plan: the service may then fail only because other hosts
+     * have taken the version since. */
     const bool must_work = !f->call->has_baseline && !f->call->insists;
 
     h->was_broken = f->has_previous && monitor_was_broken(m);
@@ -103,8 +104,8 @@ static enum baseline baseline_unless(bool is_excused)
     return is_excused ? BASELINE_FAILS : BASELINE_PASSES;
 }
 
-/* Lets the monitor watch the service with the new files. A stopped unit is not watched: it has
- * not read the files, and stays stopped. */
+/* Lets the monitor watch the service with the new files. A stopped unit is not watched: it has not
+ * read the files, and stays stopped. */
 static void watch(struct tryout *h, const struct tryout_facts *f)
 {
     struct monitor *m = &h->cycle->monitor;
@@ -113,8 +114,8 @@ static void watch(struct tryout *h, const struct tryout_facts *f)
         return;
     }
     h->must_settle = true;
-    /* A single crash fails a canary only after a reload. Without a reload, the judge still
-     * counts crashes from before the version. */
+    /* A single crash is enough to fail a canary, but only after a reload. Without a reload, the
+     * count of crashes still includes crashes from before the version. */
     h->is_canary = h->is_canary && h->cycle->memory.last_reload != LAST_RELOAD_NONE;
     monitor_watch(m, f->signs.now_ms, baseline_unless(f->excuses.verify),
         baseline_unless(f->excuses.instance || !needs_instance(h)));
@@ -128,7 +129,8 @@ static enum tryout_work step_installing(struct tryout *h, const struct tryout_fa
     const enum service_state state = h->cycle->status.whole.state;
 
     if (h->cycle->attempt.state == ATTEMPT_READY && f->goal == GOAL_SWAP) {
-        /* A late host (turn number 0) takes a stored version, so it never counts as left down. */
+        /* Only a version that is not stored can leave a program down. A late host, which has the
+         * turn number 0, takes a stored version. */
         h->may_be_left_down = h->was_up && f->call->turn != 0;
         return TRYOUT_SWAP;
     }
@@ -196,8 +198,8 @@ static enum tryout_work step_ending(struct tryout *h, const struct tryout_facts 
     return move(h, TRYOUT_NOTING_UNITS, TRYOUT_NOTE_UNITS);
 }
 
-/* Services may share a program. So no check runs before all files are back, and no reload begins
- * before each service has begun to renew its files. */
+/* Services may share a program. So no check runs before all services have their previous files
+ * back, and no reload begins before each service has begun to bring its live keys up to date. */
 static enum tryout_work step_restored(struct tryout *h, const struct tryout_facts *f)
 {
     if (!f->has_undone) {

@@ -11,15 +11,15 @@
  *          v                                                                                ^
  *     NOTING_UNITS -> STOPPING_UNITS -> RESTORING -> RESTORED -> REFRESHING -----------> RELOADING
  *
- * The service's own cycle installs the version behind a checkpoint, and then follows the live
- * keys with ordinary rounds. The commit drops the checkpoint.
+ * The service's own cycle saves the previous files in a checkpoint, installs the version, and then
+ * follows the live keys with ordinary rounds. The commit drops the checkpoint.
  *
- * A rollback restores the checkpoint. If live keys have moved, a round with the previous
- * definition renews their files, and reloads. Otherwise, or if that round ends before its
- * reload, the program is reloaded with the checkpoint alone.
+ * A rollback restores the checkpoint. If live keys have changed meanwhile, a round with the
+ * previous definition brings the files up to date, and reloads. Otherwise, or if this round ends
+ * before its reload, the program is reloaded with the restored files as they are.
  *
- * A rollback waits for no stop in another service. But it may need the previous files of that
- * service, so a failed reload is repeated once they are back.
+ * A rollback does not wait while another service stops its units. But the program may need the
+ * previous files of this other service, so a failed reload is repeated once they are back.
  *
  * A restart is an installation without files, and cannot be rolled back.
  *
@@ -78,8 +78,9 @@ enum tryout_work {
     TRYOUT_SWAP, /* this work and the next two are events of the cycle */
     TRYOUT_HALT,
     TRYOUT_INTERRUPT,
-    TRYOUT_STOP_UNITS, /* runs a command; as during a job, tryout_step must not be called */
-    TRYOUT_COMMIT,     /* the last four are jobs on the checkpoint */
+    /* This work runs a command. tryout_step must not be called until the command has ended. */
+    TRYOUT_STOP_UNITS,
+    TRYOUT_COMMIT, /* the last four are jobs on the checkpoint */
     TRYOUT_NOTE_UNITS,
     TRYOUT_RESTORE,
     TRYOUT_CLOSE, /* records that the restored files need no further reload */
@@ -95,9 +96,10 @@ struct tryout_facts {
     struct excuses excuses;
     bool has_previous;    /* the service had files of a known definition before the version */
     bool must_stop_units; /* the result of TRYOUT_NOTE_UNITS */
-    bool has_undone; /* TRYOUT_RESTORE has brought files back, or stopped units wait for their start
-                      */
-    bool has_moved;  /* in TRYOUT_RESTORED: the restored files lack newer live keys */
+    /* TRYOUT_RESTORE has brought files back, or stopped units must be started again, so the
+     * rollback needs a reload. */
+    bool has_undone;
+    bool has_moved; /* in TRYOUT_RESTORED: the restored files lack newer live keys */
 };
 
 /* The caller sets the first three members, zeroes the rest, and halts the cycle. */
@@ -110,11 +112,12 @@ struct tryout {
     bool was_up, was_broken; /* the health before the version; both are false for a new service */
     enum baseline instance;
     bool is_canary, is_abandoned;
-    /* During the rollback: this service has had to stop units; it has gone on while another
-     * service was still delayed by such a stop. */
+    /* has_stopped_units: the rollback of this service has had to stop units. has_overtaken: it has
+     * gone on to its reload while another service was still delayed by stopping its units. */
     bool has_stopped_units, has_overtaken;
-    /* True from the swap until the version is stored, or until the program works with its
-     * previous files again. So a program also counts as left down if the agent dies in between. */
+    /* True from the swap until the version is stored, or until the program works with its previous
+     * files again. If the agent dies in between, the saved flag still says that the apply may have
+     * left the program down (runner_set_left_down). */
     bool may_be_left_down;
     bool must_settle;           /* a program runs with the new files */
     enum changes_state verdict; /* CHANGES_UNFIT or CHANGES_FAILED; else CHANGES_NONE */

@@ -1,6 +1,6 @@
-/* Turns each work of a tryout into inputs (terms) and an event for the runner, or into a job on a
- * worker thread. The runner is halted during a job, so only one thread uses the checkpoint at a
- * time.
+/* Does the work of the tryout's state machine. It either gives the runner new inputs (struct
+ * runner_terms) and an event, or starts a job on a worker thread. The runner is halted during a
+ * job, so only one thread uses the checkpoint at a time.
  *
  * A failed job leaves an undecided change on the disk, which the next ordinary round rolls back. */
 #include "tryout_service.h"
@@ -148,8 +148,9 @@ static void install(struct tryout_service *x, const struct host_call *call)
     terms.repairs = call->repairs;
     terms.version = (struct version_place){call->plan, call->reverts_to, call->reverts_until};
     terms.is_resumed = checkpoint_is_open(&x->checkpoint);
+    /* A resumed installation leaves these flags false, since the previous agent process has already
+     * tried the new commands. */
     if (!terms.is_resumed) {
-        /* In a resumed installation, the previous agent process has tried the commands already. */
         terms.is_proposed = previous == NULL || !service_equal(previous, terms.s);
         terms.has_new_commands = service_set_has_new_commands(x->entry->set, previous, terms.s);
         terms.has_new_check = previous != NULL && !service_checks_alike(previous, terms.s);

@@ -45,7 +45,7 @@ struct tryout_service {
     struct service_entry *entry; /* NULL once the runner is released */
     struct tryout machine;
     struct service_version version;
-    /* the values in the files from the previous agent process; or NULL */
+    /* The values of the files left in place by the previous agent process, or NULL. */
     struct inputs *left;
 
     /* Private. */

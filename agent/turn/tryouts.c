@@ -1,4 +1,5 @@
-/* Steps the tryouts together, and gives each service back to its feed when it has ended.
+/* Steps the tryouts together. When a tryout has ended, its service returns to the stored definition
+ * and values.
  *
  * A version may read live keys outside the agent's mirror, so the turn follows them itself. */
 #include "tryouts.h"
@@ -171,8 +172,9 @@ void tryouts_end(struct tryouts *h, enum tryout_goal goal, int64_t written_revis
 
 /* ---- steps ---- */
 
-/* Hides journal lines from `decree why`. Lines about an unwritten version may quote secrets,
- * which no mask knows after the turn. This covers every service that shares a unit with x. */
+/* Hides earlier journal lines from `decree why`, for each service that shares a unit with x. These
+ * lines may quote secrets of an undone or replaced version, which the agent cannot mask after the
+ * turn. */
 static void skip_journals(const struct tryouts *h, const struct tryout_service *x)
 {
     const uint64_t since_ms = h->orders.goal == GOAL_COMMIT ? h->began_ms : clock_wall_ms();
@@ -254,7 +256,8 @@ void tryouts_finish(struct tryouts *h)
         tryout_service_free(x);
     }
     if (was_undone) {
-        /* The version may have harmed any service, so all monitors forgive the failures so far. */
+        /* The undone version may have made any service fail, so all monitors forget the failures so
+         * far. */
         service_set_for_each (e, h->set) {
             runner_forgive(e->runner);
         }
@@ -270,9 +273,9 @@ bool tryouts_are_at_rest(const struct tryouts *h)
     return h->orders.slowest > TRYOUT_HALTING && h->set->runners.feeds->n_leaving == 0;
 }
 
-/* Returns how long this service waits before its second verify, which guards against an answer
- * of the old process. A follower needs no wait if a stamp or the proof of the reload rules this
- * out. */
+/* Returns how long this service waits before its second verify. The second verify is needed because
+ * an old worker may have answered the first. A follower need not wait if a stamp or the proof of
+ * the reload shows that the program has loaded the new files. */
 static uint64_t settle_ms(const struct tryout_service *x, const struct host_call *call)
 {
     const struct service *s = x->version.s;

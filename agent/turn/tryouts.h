@@ -52,7 +52,8 @@ void tryouts_announce(struct tryouts *h);
 /* Sets the final goal, such as GOAL_COMMIT. tryouts_step returns CHANGES_NONE when it is
  * reached. */
 void tryouts_end(struct tryouts *h, enum tryout_goal goal, int64_t written_revision);
-/* Steps all tryouts, and returns the highest of their states. Call it after each event. */
+/* Steps all tryouts, and returns the highest of their states in the order of enum changes_state, in
+ * which a failure is highest. Call it after each event. */
 enum changes_state tryouts_step(struct tryouts *h);
 /* Gives the services their stored definitions and values again, and empties the list.
  * tryouts_step must have returned CHANGES_NONE. */

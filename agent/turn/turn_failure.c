@@ -1,5 +1,5 @@
-/* The output of a command may quote proposed secrets, which no mask knows after the turn. So it
- * leaves the disk at once, and only its masked text stays. */
+/* The output of a command may quote proposed secrets, and the agent cannot mask them after the
+ * turn. So the output is deleted from the disk at once, and only its masked text is kept. */
 #include "turn_failure.h"
 
 #include "clock.h"
@@ -57,9 +57,9 @@ static bool has_output(const struct finding *f)
     return f->reason.output_path != NULL && f->reason.output_path[0] != '\0';
 }
 
-/* Returns whether the program's own error message is known already. A systemd job has output
- * only if the program has rejected the reload, and the journal would then add only lines of
- * success. */
+/* Returns whether the output has the program's own error message already, so that the journal is
+ * not needed. A `systemd:` reload has output only if the program has rejected the reload. The
+ * journal would then add only systemd's lines about a successful job. */
 static bool has_words_of_program(const struct finding *f, const struct service *s)
 {
     const bool is_job = s->reload.argv != NULL && unit_job_is_named(s->reload.argv[0]);

@@ -1,5 +1,5 @@
-/* Fixes the values with which the services test a version. Only live keys change them later, so
- * a put during the apply waits until the apply ends. */
+/* The values with which the services test a version are set once, here. Only live keys change
+ * afterwards, so a put during the apply waits until the apply ends. */
 #include "turn_proposal.h"
 
 #include "service_inputs.h"
@@ -27,7 +27,8 @@ static int64_t add_tryout(struct tryouts *h, const struct proposal *p,
         y->is_retired ? NULL : service_inputs(y->s, p->values, p->revision);
 
     if (values != NULL && x->left != NULL) {
-        /* The previous agent process has fixed the shared values for this apply, so keep them. */
+        /* The previous agent process has already chosen the shared values for this apply, so keep
+         * them. */
         _cleanup_inputs_ struct inputs *left = service_adopt_inputs(y->s, x->left);
 
         inputs_replace(&values, inputs_blend(left, INPUT_SHARED, values));

@@ -12,7 +12,8 @@
 #include "seal.h"
 #include "turn_proposal.h"
 
-/* If a late host must settle for longer than this, it gives up its own turn for an apply. */
+/* If an apply needs a late host, and the host's own turn would still wait longer than this for its
+ * second verify, the host gives its own turn up. */
 enum { LATE_PATIENCE_MS = 5000 };
 
 struct current_turn {
@@ -168,8 +169,8 @@ static void prepare(struct turn_shell *t)
     tryouts_prepare(&t->tryouts, call, p != NULL ? &p->changed : NULL);
 }
 
-/* Starts the health tests of the host. Without a settling time, the first run skips the changed
- * services, since they have only just passed verify. */
+/* Starts the health tests of the host. If the host has not had to wait after its reloads, the first
+ * run skips the changed services, since they have only just passed verify. */
 static void test(struct turn_shell *t, bool is_first)
 {
     const bool is_fresh = is_first && tryouts_settle_ms(&t->tryouts) == 0;
@@ -237,8 +238,9 @@ static void answer(struct turn_shell *t)
     if (is_late(t)) {
         return;
     }
-    /* The participant's own cause usually takes precedence over the failure of a service. After
-     * the command has called the turn off, a service that stays down matters more. */
+    /* If the participant has its own cause for ending the turn, the answer usually names this
+     * cause, and not the failure of a service. But if the command has called the turn off, the
+     * operator must hear of a service that stays down. */
     if (finding_is_set(&t->failure.finding) && (m->cause == NULL || m->result == CALL_BACK)) {
         add_failure(t, &a, &sealed);
     }

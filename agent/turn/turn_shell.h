@@ -26,7 +26,7 @@ struct turn_env {
     /* Gets the masked output of a failure in this plan. */
     void (*on_failure)(void *data, const struct service *s, int64_t plan, struct bytes output);
     bool (*has_question)(void *data); /* a plan waits for this host's answer */
-    void (*on_free)(void *data);      /* turn_shell_is_busy may have ended */
+    void (*on_free)(void *data);      /* called when the shell may no longer be busy */
     void *data;
 };
 
