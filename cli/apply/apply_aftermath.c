@@ -1,7 +1,7 @@
 /* After a failed apply, the operator's first question is whether production is well. The last lines
- * answer it, by the last word of each host that had the change:
+ * of the output answer it, from the last answer of each host that had the change:
  *
- *     web1 had the change for 11 s. It has its previous files, and works again.
+ *     web1 had the change for 11 s. It is rolled back, and works again.
  *     All 5 hosts run version 3. */
 #include <inttypes.h>
 

@@ -6,7 +6,8 @@
 #include "values_txn.h"
 
 enum {
-    /* The limit of a plain txn, which withdrawals need, since their guards cannot be nested. */
+    /* The most hosts in a txn without nested txns. Withdrawals always have this limit, since each
+     * needs a comparison, and these cannot be nested. */
     TXN_HOSTS_MAX = 100,
     NESTED_HOSTS_MAX = 1000,
     TXN_BYTES_MAX = 512 * 1024,
@@ -66,9 +67,9 @@ static void add_withdrawal(struct apply_calls *c, struct calls_txn *txn, const s
 
 /* ---- transactions ---- */
 
-/* Writes or deletes the calls, in as many txns as they need. `guards` is NULL unless the calls
- * bring files. Such calls are not repeated after a lost link, since a host may have refused the
- * version meanwhile. */
+/* Writes or deletes the calls, in as many txns as they need. `guards` has further comparisons, and
+ * is NULL unless the calls make hosts install files. A txn with such calls is not repeated after a
+ * lost connection, since a host may have refused the version meanwhile. */
 static int send_all(struct apply_calls *c, struct host_list hosts, bool withdraws, json_t *guards,
     bool *ret_is_done)
 {

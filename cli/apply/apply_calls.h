@@ -15,12 +15,13 @@ struct apply_calls {
     bool is_running;       /* PLAN_OPEN already says that an apply is running */
 };
 
-/* Makes the keys, and opens the plan again if a question to the user has closed it. */
+/* Makes the key pair in `keys`, and opens the plan again if a question to the user has closed
+ * it. */
 int apply_calls_begin(struct apply_calls *c);
 /* Writes the calls of these hosts. Fails if the plan has ended. */
 int apply_calls_write(struct apply_calls *c, struct host_list hosts);
-/* Like apply_calls_write, for calls with new files. It also fails after a freeze or a put, as
- * apply_check_incident does. */
+/* Like apply_calls_write, for calls with new files. It also fails if somebody has frozen the site,
+ * or has put a key that this version writes (apply_check_incident). */
 int apply_calls_write_unless_incident(struct apply_calls *c, struct host_list hosts);
 /* Deletes the calls of these hosts. Sets *ret_is_done to false if one of them has answered since
  * plan.seen; the caller must then read this answer. */

@@ -1,12 +1,14 @@
-/* Large files and bundles go first, under their digests. Then a single txn
+/* Writes a version. Large files and bundles are stored first, under their digests. Then a single
+ * txn makes the version current:
  *
- *     if    the head is the version that was compared, nobody has put a changed key since, the
- *           plan is still open, and the command has seen all answers of the hosts
- *     then  values; SITE_CURRENT, proofs, serials and notices of the touched groups; the record;
- *           the outcome of the version before; the replaced values; small parts; deletes unused
- * parts
+ *     if    the live version is still the version that was compared, nobody has put a changed key
+ *           since, the plan is still open, and the command has seen all answers of the hosts
+ *     then  write the values; SITE_CURRENT, the proof, the serial and the notice of each touched
+ *           group; the version's record; the outcome of the previous version; the replaced values;
+ *           and the small parts. Also delete the unused parts.
  *
- * makes the version current. It may delete the parts of a rival apply, whose compare then fails. */
+ * The txn may delete parts that a concurrent apply has uploaded. That does no harm, since the txn
+ * of the other apply then fails. */
 #include <inttypes.h>
 
 #include "apply_state.h"
@@ -23,8 +25,10 @@
 enum {
     GUARDS_MAX = TXN_OPS_MAX - 2 * NESTED_MAX - 3,
     INCIDENT_GUARDS_MAX = NESTED_MAX, /* these guards must fit into a txn beside nested calls */
-    TRIES_MAX = 20,        /* a guard on a range also fails if another key in the range changes */
-    ANSWER_TRIES_MAX = 10, /* a stolen host must not stop each apply by endless answers */
+    TRIES_MAX = 20, /* a guard on a range also fails if another key in the range changes */
+    /* After so many tries, the txn ignores new answers. Otherwise a compromised host could block
+     * each apply by answering endlessly. */
+    ANSWER_TRIES_MAX = 10,
 };
 
 struct version {
@@ -67,9 +71,10 @@ static struct bytes top_directory(struct bytes key)
     return bytes_make(key.data, bytes_find(key, BYTES_LITERAL("/"), 1));
 }
 
-/* Returns the conditions of the version's txn: the head and the written keys are unchanged. Each
- * key gets a guard of its own if they fit. Otherwise keys share a guard on a range, which stays
- * within a top directory where possible, since the user needs the permission to read it. */
+/* Returns the comparisons (guards) of the version's txn: the live version and the written keys are
+ * unchanged. Each key gets a guard of its own if the txn has room. Otherwise several keys share a
+ * guard on a range. The user needs the permission to read the whole range, so a range stays within
+ * a top-level prefix such as /web/ where possible. */
 static json_t *guards(const struct version *v)
 {
     const struct tree_entry *e = v->writes->entries;
@@ -148,8 +153,9 @@ static bool must_seal(const struct apply *a)
     return a->change.replaced.n > 0 && !a->commit.has_sealed;
 }
 
-/* Adds the values replaced by this version, and deletes the replaced values of all dropped
- * versions. It deletes a whole range, since older commands leave such keys behind. */
+/* Adds the values replaced by this version, and deletes the replaced values of all versions dropped
+ * from the log. It deletes a whole range, since a command of an earlier release may have left some
+ * of these keys behind. */
 static void add_replaced(const struct apply *a, struct tree *puts, json_t *operations)
 {
     _cleanup_free_ char *own = version_key(VERSIONS_REPLACED, apply_number(a));
@@ -254,8 +260,8 @@ int apply_check_incident(struct apply *a)
     return check_revisions(a, &now);
 }
 
-/* The guard on the freeze fails for any order after the current version. An older freeze needs
- * no guard, since the command has checked it at its start. */
+/* The guard on the freeze fails if SITE_FREEZE was written after the current version. An older
+ * freeze needs no guard, since the command has checked for it at its start. */
 json_t *apply_guard_incident(const struct apply *a)
 {
     json_t *list;
@@ -279,8 +285,9 @@ json_t *apply_guard_incident(const struct apply *a)
     return list;
 }
 
-/* Checks that no other apply and no put has come since the comparison. The hosts take long, so
- * the guards of the txn cover only the time after this check, whose revision is *ret_revision. */
+/* Checks that no other apply and no put has come since the comparison, and sets *ret_revision to
+ * the revision of this check. The turns of the hosts take long, and a guard on a range would often
+ * fail over this time. So the guards of the txn cover only the time after this check. */
 static int check_unchanged(struct apply *a, int64_t *ret_revision)
 {
     _cleanup_tree_ struct tree now = {0};
@@ -373,8 +380,9 @@ static void add_notices(const struct apply *a, json_t *list)
     }
 }
 
-/* On a lost link, the txn may arrive so late that a refusal has expired with its lease. So the
- * answers of the hosts must still exist, as far as the guards of the values leave room. */
+/* After a lost connection, the txn may arrive so late that a host's refusal has expired with its
+ * lease, and would go unnoticed. So the txn requires that the answer of each passed host still
+ * exists. These guards take only the room left by the guards of the values. */
 static void guard_holding_hosts(const struct apply *a, json_t *guards)
 {
     host_table_for_each (h, a->turns.all) {
@@ -416,7 +424,7 @@ static int send_version(struct apply *a, const struct version *v, json_t *furthe
     for (size_t i = 0; i < all.n; i++) {
         values_txn_add(further, &all.entries[i]);
     }
-    /* Values_txn_send chooses its call by the size of all writes. */
+    /* values_txn_send chooses its kind of request by the size of all writes, so add the values. */
     for (size_t i = 0; i < a->change.writes.n && all.n > 0; i++) {
         tree_add(&all, a->change.writes.entries[i]);
     }
@@ -424,8 +432,8 @@ static int send_version(struct apply *a, const struct version *v, json_t *furthe
         transaction(v, json_incref(further)), ret, &a->error);
 }
 
-/* Starts all reads of the steps before the write, so that they take a single round trip. It does
- * not after a lost reply: the version may then be written at any moment, so the order of the
+/* Starts all reads of the steps before the write, so that they take a single round trip. After a
+ * lost reply it starts none: the version may then be written at any moment, so the order of the
  * reads matters. */
 static void read_before_write(struct apply *a)
 {
@@ -461,7 +469,8 @@ static int check_proposal(struct apply *a)
     return plan_outcome != 0 ? plan_outcome : r;
 }
 
-/* A host may fail between its last confirmation and the commit, so no upload belongs there. */
+/* A host's failure between its last confirmation and the commit would go unnoticed. So this time
+ * must be short, and large uploads happen before it. */
 int apply_upload_ahead(struct apply *a, bool *ret_has_worked)
 {
     json_auto_t *unused = json_array();

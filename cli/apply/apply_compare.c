@@ -18,7 +18,8 @@ static int read_first_round(struct apply *a)
 
 /* ---- the wanted site ---- */
 
-/* `decree secret add` may have marked more than site.conf does, which changes the inferred keys. */
+/* The store may have more secret prefixes than site.conf, from `decree secret add`. They affect
+ * which keys are inferred for a service without a list of keys, so this infers the keys again. */
 static int heed_stored_marks(struct apply *a, struct site *site)
 {
     int r;
@@ -195,8 +196,9 @@ static int check_access(struct apply *a)
     return 0;
 }
 
-/* Returns a local site whose pieces of large files save downloads, or NULL. A rollback has no
- * directory, but a site at the usual place has most pieces, and their digests tell which. */
+/* Returns a local site from which pieces of large files can be taken, so that they need no
+ * download; or NULL. A rollback is given no directory, but the site in the default directory
+ * usually has most of the pieces, and their digests show which. */
 static const struct site *find_known_site(struct apply *a, struct site *nearby)
 {
     const char *cluster = a->store.cluster[0] != '\0' ? a->store.cluster : NULL;
@@ -274,7 +276,8 @@ static int check_own_version(struct apply *a)
         head->author, head->number);
 }
 
-/* A freeze stops an apply, but only warns a dry run, which may be checking a pull request. */
+/* A freeze stops an apply. A dry run only gets a warning, since it may be checking a pull
+ * request. */
 static int check_freeze(struct apply *a)
 {
     const int r = apply_heeds_freeze(a) ? site_freeze_judge(a->store.freeze, &a->error) : 0;

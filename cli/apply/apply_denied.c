@@ -1,7 +1,7 @@
-/* The store denies a request as a whole, and does not say for which key. So after a denial, each
- * first part of the site's keys is tested by itself, with a write in a dead branch. The user gets
- * all missing permissions at once, as commands for root. They cover no secret that this apply does
- * not need. */
+/* The store denies a request as a whole, and does not say for which key. So after a denial, this
+ * file groups the site's keys by prefix, and tests each prefix with a harmless txn. The user gets
+ * all missing permissions at once, as commands for root. The advised permissions cover no secret
+ * that this apply does not need. */
 #include "apply_state.h"
 #include "cert.h"
 #include "file.h"
@@ -24,7 +24,8 @@ static char *user_of(const struct cli *cli)
 }
 
 /* Returns whether the user may not read or write one of these keys. The store checks the
- * permissions for both branches of a txn, so the test stands in the dead branch. */
+ * permissions for both branches of a txn, so the reads and writes go into the branch that never
+ * runs. */
 static bool is_denied(struct apply *a, json_t *keys)
 {
     _cleanup_err_ struct err e = {0};
@@ -59,8 +60,8 @@ static bool covers_any(struct bytes prefix, const struct tree *keys)
     return false;
 }
 
-/* The widest prefix of the key without a hidden secret, or else the key itself. The caller's; NULL
- * if the key is a prefix of such a secret. */
+/* Returns the shortest prefix of the key that covers nothing in parts->hidden. If there is none, it
+ * returns the key itself, or NULL if the key ends with a slash. The caller frees the result. */
 static char *part_of(const struct parts *parts, const char *key)
 {
     for (const char *slash = strchr(key + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
@@ -73,8 +74,8 @@ static char *part_of(const struct parts *parts, const char *key)
     return permission_is_prefix(key) ? NULL : xstrdup(key);
 }
 
-/* Files the key under the permission that would cover it. Keys of groups and hosts are skipped,
- * since the role for deployers covers them. */
+/* Adds the key to the list of its covering permission. Keys of groups and hosts are skipped, since
+ * the role for deployers covers them. */
 static void add_key(struct parts *parts, const char *key)
 {
     const bool is_shared =
@@ -145,8 +146,8 @@ static json_t *list_parts(struct apply *a, bool with_secrets)
     for (size_t i = 0; i < needed.n; i++) {
         add_key(&parts, (const char *)needed.entries[i].key.data);
     }
-    /* The user also needs the prefix below each value, since its group reads this prefix too,
-     * and since the shape of a value at the top is stored there. */
+    /* For a value such as /env, the user also needs the prefix /env/. The value's group gets the
+     * permission for this prefix too, and the shape of a top-level value is stored below it. */
     tree_add_all(&needed, &a->change.site.shapes);
     for (size_t i = 0; i < needed.n; i++) {
         _cleanup_free_ char *below = xasprintf("%s/", (const char *)needed.entries[i].key.data);

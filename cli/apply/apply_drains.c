@@ -1,7 +1,7 @@
 /* The command's part in drains. It finds the hosts that stay in the balancers while another host is
- * out (fleet/batch_drains.h), and it names each drain that protects nobody. The plan names such a
- * drain if the records of the hosts or the catalog show it. The hosts report all remaining cases.
- */
+ * out (fleet/batch_drains.h). It also warns of each skipped or useless drain, as on the last
+ * working host. The warning comes with the plan if the records of the hosts or the catalog show the
+ * case. The hosts report all remaining cases in their turns. */
 #include "apply_state.h"
 #include "batch_drains.h"
 #include "catalog.h"
@@ -81,7 +81,7 @@ static void add_instances_of_groups(const struct apply *a, const char *host, str
     }
 }
 
-/* The announced names that this apply would drain. */
+/* Returns the names of the catalog services whose instances this apply would drain. */
 static struct str_list list_drained_names(const struct apply *a)
 {
     struct str_list names = {0};

@@ -1,7 +1,7 @@
-/* On etcd, whoever may read _decree/ could read a proposed value there, also at an old revision.
- * So the proposed secrets go below PLAN_ETCD_SECRETS instead, in a copy for each group that
- * reads them, or for the single host that they belong to. Each such role has one permission, for
- * its own copies.
+/* On etcd, any user with the permission to read _decree/ could read a proposed value there, also at
+ * an old revision. So the proposed secrets go below PLAN_ETCD_SECRETS instead, in a copy for each
+ * group that reads them, or for the single host that they belong to. The role of this group or host
+ * gets a permission for its own copies alone.
  *
  * An agent older than FIRST_RELEASE does not know this place. While such an agent runs on a
  * concerned host, the secrets stay among the other proposed values. */

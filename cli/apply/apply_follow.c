@@ -7,8 +7,8 @@
 #include "clock.h"
 #include "outcomes.h"
 
-/* After --wait-timeout, the hosts with the version still need a moment for their records. The wait
- * is short if it cannot succeed. */
+/* Even if the waves have used up --wait-timeout, the hosts with the version need a moment to write
+ * their records. The wait is brief if some hosts have had no turn, since it cannot succeed then. */
 enum { REPORT_MS = 5000, BRIEF_REPORT_MS = 500 };
 
 /* ---- the hosts ---- */
@@ -257,7 +257,8 @@ struct followed apply_follow(struct apply *a)
     if (code == EXIT_DONE && arrival.is_unheard && apply_needs_answers(a)) {
         return (struct followed){EXIT_WAIT_OVER, .has_no_host = true};
     }
-    /* A service that works nowhere with an unchanged site needs a repair, not a revert. */
+    /* If a service works on no host although the site is unchanged, it needs a repair, and a
+     * rollback would not help. */
     if (!result->is_written && arrival.is_lost) {
         return (struct followed){.code = code};
     }

@@ -1,10 +1,10 @@
-/* Changes the roles of groups, as the change set has found it necessary. Permissions are no keys,
+/* Makes the changes to the roles of groups that the change set has found. Permissions are not keys,
  * so they cannot change in the txn of a version:
  *
- *     before the plan    grant, so that the hosts can test the version
- *                        revoke what would show them a new secret; the plan has its value already
- *     before the write   the same for all groups, since another command may have changed a role
- *     afterwards         revoke the rest; or undo all this, if nothing is written
+ *     before the plan    grant the new permissions, so that the hosts can test the version;
+ *                        revoke each permission that would show them a new secret in the plan
+ *     before the write   do the same for all groups, since another command may have changed a role
+ *     afterwards         revoke the other unused permissions; without a write, undo all changes
  *
  * Only the holder of the lock changes a role (fleet/site_lock.h). Each apply compares the roles
  * anew, and so repairs them after an interrupted apply. */
@@ -43,9 +43,9 @@ static bool has_open_edits(const struct role_edits *edits)
     return false;
 }
 
-/* Sends the open edits. It sends nothing if a version newer than `revision` exists, since this
- * version may need the roles as they are. Each joining host changes the roles too, so a growing
- * fleet takes several tries. */
+/* Sends the open edits. It sends nothing if a version newer than `revision` exists, since the newer
+ * version may need the roles as they are. The store rejects the edits if any role has changed
+ * meanwhile. Each joining host changes a role, so a growing fleet needs several tries. */
 static int send_edits(struct apply *a, struct role_edits *edits, int64_t revision)
 {
     enum { TRIES_MAX = 50 };
@@ -168,8 +168,9 @@ int apply_grant_early(struct apply *a)
 
 /* ---- around a question ---- */
 
-/* Returns whether a group has lost a wide permission that would show it a new secret. It must
- * not get it back, and so needs the narrow permissions for its live files. */
+/* Returns whether a group has lost a wide permission that would show it a new secret. The edits
+ * must then stay in place: the group must not get the wide permission back, and without it the
+ * group needs the new, narrow permissions for its live files. */
 static bool has_narrowed_roles(const struct role_edits *edits)
 {
     for (size_t i = 0; i < edits->n; i++) {
@@ -197,8 +198,8 @@ int apply_take_loan_back(struct apply *a)
     return r;
 }
 
-/* This sends all grants again, since another apply may have revoked one meanwhile that its own
- * site did not need. */
+/* This sends all grants again, since another apply may meanwhile have revoked a permission that its
+ * own site did not need. */
 int apply_lend_again(struct apply *a)
 {
     struct role_edits *lent = &a->grants.edits;
@@ -263,8 +264,8 @@ static int read_changed_roles(struct apply *a)
     return snapshot_read_roles(&a->store, a->cli->rpc, &a->error);
 }
 
-/* Compares the roles with the site again, since root or an older command may have changed a role
- * without the lock. */
+/* Compares the roles with the site again, since root or a command of an earlier release may have
+ * changed a role without the lock. */
 static int renew_roles(struct apply *a, struct role_changes *ret)
 {
     int r = read_changed_roles(a);

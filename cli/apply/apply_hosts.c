@@ -1,9 +1,9 @@
 /* Makes the table of hosts for the coordinator. A host is changed if its answer to the plan has a
  * service of the site that would change. Each other running host may become a witness.
  *
- * Hosts are of a kind if they have the same groups, and if the version changes the same services on
- * the same ways through their templates. A host with a changed value of its own is a kind by
- * itself. */
+ * Hosts are of the same kind if they have the same groups, the version changes the same services on
+ * them, and their templates take the same branches. A host with a changed value of its own is a
+ * kind by itself. */
 #include "apply_state.h"
 #include "splitmix.h"
 
@@ -80,8 +80,8 @@ static bool has_service_down(const struct host_record *record)
     return false;
 }
 
-/* Returns whether the plan has found the service broken, or without any files so far. Such an
- * excuse holds even if the service turns out to work. */
+/* Returns whether the plan has found the service broken, or without any files so far. The service
+ * then stays excused from the test, even if it turns out to work. */
 static bool cannot_take_files(const struct plan_answer *answer, const char *service)
 {
     for (size_t i = 0; i < answer->n_lines; i++) {
@@ -166,7 +166,7 @@ static bool can_be_witness(const struct host_record *record, const struct plan_h
     if (!record->is_alive || !record->head.takes_site || record->head.pause.is_set) {
         return false;
     }
-    /* Such a host watches for calls in its former groups. */
+    /* If the pin has other groups or another name, the host watches the wrong key for its call. */
     if (record->head.pin == PIN_OTHER_HOST) {
         return false;
     }

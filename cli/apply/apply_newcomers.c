@@ -32,8 +32,8 @@ static void add_line(
     LIST_ADD(answer->lines, answer->n_lines) = line;
 }
 
-/* Makes up the answer that the host would have given to the plan. A service too many does no
- * harm, since its files just stay the same. */
+/* Guesses the host's missing answer to the plan. It does no harm to list an unchanged service,
+ * since the files of this service just stay the same. */
 static struct plan_answer guess_answer(
     struct apply *a, const struct host_record *record, struct texts groups)
 {

@@ -1,8 +1,9 @@
-/* Keeps `order` in a rollback with --write-first, whose hosts take the version after its write.
+/* Makes the hosts follow the option `order` in a rollback with --write-first, in which they take
+ * the version after it is written.
  *
- * The hosts stand in the lines of late hosts, each with its label (FLEET_LATE). A host cannot see
- * the lines of other groups, so the command tells each group up to which label hosts may go. That
- * key has a lease: without the command, all hosts go. */
+ * Each host joins its group's queue of late hosts, with its `order` label (FLEET_LATE). A host
+ * cannot see the queues of other groups. So the command writes a key for each group, with the
+ * highest label that may go now. This key has a lease, so if the command dies, all hosts go. */
 #include "apply_state.h"
 #include "clock.h"
 #include "fleet_keys.h"
@@ -11,7 +12,7 @@
 
 enum {
     LEASE_S = 10,
-    GATHER_MS = 2000,     /* hosts read and render the version before they stand in line */
+    GATHER_MS = 2000,     /* hosts read and render the version before they join the queue */
     STALL_MS = 30 * 1000, /* a hanging host holds the later labels back for no longer than this */
     LOOK_MS = 100,
 };
@@ -100,7 +101,8 @@ int apply_order_begin(struct apply *a)
     return release(a, first);
 }
 
-/* Returns the next label, once the released hosts are through; NULL if no host waits. */
+/* Waits until the released hosts have left the queues, or have stalled. Returns the next label, or
+ * NULL if no host waits. */
 static const char *await_released(struct apply *a)
 {
     uint64_t moved_ms = clock_boot_ms();

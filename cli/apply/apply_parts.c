@@ -1,9 +1,9 @@
 /* The parts of a version are its packed files, its bundles, and with large_files their pieces. Each
- * lies under its digest, where no host looks unless a plan or a version names it. So the command
- * writes only the missing parts, and the version's txn deletes the unused parts.
+ * part is stored under its digest, and no host reads it unless a plan or a version names it. So the
+ * command writes only the missing parts, and the version's txn deletes the unused parts.
  *
- * The keys are listed once. Only the txn of a version deletes parts, and after a rival's txn the
- * command's own txn fails. */
+ * The command lists the stored parts only once. That is safe because only the txn of a version
+ * deletes parts, and if another apply writes a version first, this command's txn fails. */
 #include <fnmatch.h>
 
 #include "apply_state.h"
@@ -13,10 +13,10 @@
 #include "values_txn.h"
 
 enum {
-    DELETIONS_MIN = 49, /* so many deletions fit into the txn even beside the most values */
-    /* If failed applies have left more parts than this, no further pieces are stored before the
-     * plan, or a job that fails again and again could fill the store. The plan then gets copies
-     * of the pieces, which end with it, as in a dry run. */
+    DELETIONS_MIN = 49, /* the txn has room for so many deletions, however many values change */
+    /* A repeatedly failing CI job could fill the store with pieces. So if failed applies have left
+     * more parts than this, no further pieces are stored before the plan. As in a dry run, the plan
+     * then gets copies of the pieces, which are deleted when it ends. */
     LEFTOVERS_MAX = 64,
 };
 
@@ -44,7 +44,8 @@ static bool is_stored(const struct apply *a, const char *key)
 
 struct parts {
     const struct apply *a;
-    json_t *unused;      /* {KEY: its revision}: the stored parts that no step has named yet */
+    /* {KEY: its revision} for the stored parts; each needed part is taken out. */
+    json_t *unused;
     struct tree missing; /* the parts missing in the store */
 };
 
@@ -273,8 +274,8 @@ void apply_want_parts(const struct apply *a, struct read_list *reads)
     }
 }
 
-/* Adds the deletions of unused parts, as far as the values leave room in a usual request. The
- * next version deletes the rest. */
+/* Adds the deletions of unused parts, as many as fit beside the values into a txn of the usual
+ * size. The next version deletes the rest. */
 static void add_deletions(const struct apply *a, json_t *unused, json_t *operations)
 {
     const size_t n_values = MIN(a->change.writes.n, (size_t)VALUES_TXN_USUAL_MAX);

@@ -1,7 +1,8 @@
 /* Asks the hosts about a new version, and shows their answers. apply_plan_verdict.c judges them.
  *
- * The plan of an apply is a plan of values (plan_ask.h), with a proposed bundle for each changed
- * group. The hosts read all keys themselves, so a group that lacks a permission cannot be asked.
+ * The plan of an apply proposes values, as any plan does (plan_ask.h), and also a bundle for each
+ * changed group. The hosts read all keys themselves, so a group that lacks a permission cannot be
+ * asked.
  *
  * With --no-plan the hosts run no checks. They still answer, since the command must know what
  * changes on each of them. */
@@ -162,8 +163,9 @@ static void expect_members(struct apply *a)
     }
 }
 
-/* Returns whether the host was paused while this apply was waiting for the lock. It still counts
- * as needed: the operator has stopped the previous apply, which may well have the same change. */
+/* Returns whether the host was paused while this apply was waiting for the lock. The plan still
+ * needs an answer from this host. The operator may have paused it to stop the previous apply, and
+ * this apply may well have the same change. */
 static bool was_paused_meanwhile(const struct apply *a, const char *host)
 {
     const struct host_record *record = fleet_find(&a->store.fleet, host);
@@ -221,11 +223,11 @@ static struct plan_question question_of(struct apply *a)
 
 void apply_set_lease(struct apply *a)
 {
-    /* No timer runs while the command builds a huge transaction, which takes seconds. */
+    /* A huge transaction takes seconds to build, and nothing renews the lease meanwhile. */
     const bool is_huge = a->change.writes.n > VALUES_TXN_USUAL_MAX;
 
-    /* A plan without calls gets a short lease, since a rollback cannot end it, and has to wait
-     * for it. */
+    /* A rollback can end only a plan that calls hosts, and must wait for any other plan. So a plan
+     * without calls gets a short lease. */
     if (!has_calls(a)) {
         a->plan.lease_s = is_huge ? APPLY_TTL_S : PLAN_TTL_S;
     } else {

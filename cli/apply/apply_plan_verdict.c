@@ -15,7 +15,8 @@ enum objection {
     OBJECTION_REFUSED,
     OBJECTION_NO_ANSWER,
     OBJECTION_UNCHECKED,
-    OBJECTION_NO_PERMISSION, /* its group needs a permission, and nobody has allowed to lend it */
+    /* Its group needs a new permission, and the user has not agreed to grant it for the plan. */
+    OBJECTION_NO_PERMISSION,
     OBJECTION_STRICT,
     OBJECTION_NONE,
 };
@@ -58,8 +59,9 @@ static bool has_failed_before(
     return before->rendered_revision == 0;
 }
 
-/* Returns whether the host's pin has rejected the signature. No other refusal both concerns the
- * whole host and has a control. */
+/* Returns whether the host's pin has rejected the signature. `control` says whether the same test
+ * passes with the live version. The pin's refusal is the only line with a `control` and without a
+ * service. */
 static bool is_refusal_of_pin(const struct plan_line *line)
 {
     return line->service[0] == '\0' && line->result == PLAN_REFUSED &&
@@ -175,7 +177,7 @@ static enum objection objection_to_unchecked(
         return OBJECTION_NONE; /* its turn tests it, or it takes no version at all */
     }
     if (lacks_permission(a, h)) {
-        /* An apply goes on to its question, which says that it needs --yes. */
+        /* An apply stops later, at its question, with the advice to add --yes. */
         return a->policy.writes ? OBJECTION_NONE : OBJECTION_NO_PERMISSION;
     }
     if (!h->is_needed || may_go_unchecked(a, h->name, line->service)) {
@@ -269,7 +271,7 @@ static void explain(struct apply *a, enum objection objection, const json_t *nam
     }
 }
 
-/* Only the gravest objection gets a sentence, since the table has all of them. */
+/* Only the most serious objection gets a sentence, since the printed table shows all of them. */
 void apply_explain_plan(struct apply *a)
 {
     for (enum objection objection = 0; objection < OBJECTION_NONE; objection++) {

@@ -1,14 +1,16 @@
-/* Names the untested parts of a version, and writes the proof of the tested parts.
+/* Tells the user which hosts and services have not tested the version, and makes the proof, which
+ * is the version's record of tests (version_proof.h).
  *
- * A host that lacks a tested version takes it as a late host (agent/turn). A host whose plan was
- * incomplete keeps the rules for puts (agent/rollout). */
+ * The proof decides how a host takes the version later. If the proof covers the host, it takes the
+ * version as a late host (agent/turn). If the plan could not find the host's new files, it takes
+ * them in a rollout, as it would take a put (agent/rollout). */
 #include <inttypes.h>
 
 #include "apply_state.h"
 #include "site_derived.h"
 #include "version_proof.h"
 
-/* Each proof lists the untested hosts; with more, nothing counts as proven. */
+/* A proof lists the untested hosts. With more of them than this, it names no service as tested. */
 enum { UNPROVEN_MAX = 2000 };
 
 /* ---- untested hosts and services ---- */
@@ -32,7 +34,7 @@ static void name_kind(struct apply *a, const struct host_kind *k)
         &a->result, hosts, texts_json(k->hosts[0]->services), "no healthy host has taken its turn");
 }
 
-/* Why a changed service of the site has no canary; NULL if it has a canary, or needs none. */
+/* Returns why a changed service of the site has no canary, or NULL if it has or needs none. */
 static const char *why_untested(
     const struct apply *a, const char *host, const struct plan_line *line)
 {

@@ -1,7 +1,7 @@
 /* A host reads the proposed values when its turn comes, and cannot tell a deleted key from a key
- * that was never proposed. Any writer of a key may delete its proposed value, and the host would
- * then pass with the old value. So before the write, the command checks that the proposal is still
- * whole. */
+ * that was never proposed. Any user with the permission to write a key can delete its proposed
+ * value, and the host would then pass with the old value. So before the write, the command checks
+ * that the proposed values are unchanged. */
 #include "apply_state.h"
 #include "plan_keys.h"
 #include "value_reads.h"

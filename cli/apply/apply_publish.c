@@ -91,8 +91,8 @@ static enum report_result result_of(const struct apply_host *h)
     return results[h->turn.state];
 }
 
-/* Takes the waves from the preview, since the coordinator plans them only after the canaries and
- * their bake. */
+/* Takes the waves from the preview (apply_waves.c), since the coordinator plans the real waves only
+ * after the canaries and their bake. */
 static void add_foreseen_waves(const struct apply *a, struct results *all)
 {
     v3_for_each (wave, a->result.waves) {
@@ -214,7 +214,7 @@ static const char *error_of(const struct apply *a)
     return a->result.error;
 }
 
-/* Returns the put, or NULL if the report has not changed. */
+/* Returns the txn operation for writing the report, or NULL if the report has not changed. */
 static json_t *next_report(struct apply *a, bool is_running)
 {
     struct results all = {.positions = json_object()};

@@ -1,6 +1,7 @@
-/* Asks the person at the terminal. That may take hours, so the command holds nothing meanwhile: no
- * plan, no lent permission and no lock. After the yes it takes them again. If a version or a put
- * has come meanwhile, the change may differ, so the command begins again, and then asks again. */
+/* Asks the person at the terminal. The answer may take hours, so the command first ends the plan,
+ * revokes the permissions granted for the plan, and releases the lock. After a yes, it takes the
+ * lock and grants the permissions again. If a version or a put has come meanwhile, the change may
+ * differ, so the command begins again, and then asks again. */
 #include <errno.h>
 #include <poll.h>
 
@@ -33,8 +34,8 @@ static bool hears_yes(const struct apply *a, const char *question)
     return input.revents != 0 && cmd_read_yes();
 }
 
-/* Returns whether the version changes any host. If not, there is no wave, after which the
- * coordinator would look for returned hosts, so check_hosts must do that. */
+/* Returns whether the version changes any host. The coordinator looks for returned hosts only after
+ * the waves. If no host changes, there is no wave, so check_hosts must look for them. */
 static bool has_changed_host(const struct apply *a)
 {
     host_table_for_each (h, a->turns.all) {

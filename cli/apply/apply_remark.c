@@ -1,10 +1,11 @@
 /* Some versions change no file or value of the site, and would have an empty row in `decree log`. A
- * remark says what they do on the hosts. It has only names, since the public record has it too. */
+ * remark says what they do on the hosts. It holds only names and never a value, since it is also in
+ * the public record of the version. */
 #include "apply_state.h"
 #include "secret_keys.h"
 #include "site_derived.h"
 
-/* Each line of a roster begins with the name of a host. */
+/* A roster lists the hosts of a group, and each of its lines begins with the name of a host. */
 static struct str_list names_in(struct bytes roster)
 {
     struct str_list names = {0};

@@ -1,5 +1,5 @@
-/* Shows a change set: its first notices, its rows, the advice that follows from them, and its last
- * notices. It decides nothing. */
+/* Prints a change set: the notices from before the comparison, the rows with the changes, the
+ * resulting advice, and the remaining notices. It decides nothing. */
 #include <inttypes.h>
 #include <unistd.h>
 
@@ -148,8 +148,9 @@ static void name_parts_without_hosts(struct apply *a)
     }
 }
 
-/* Names the changed services whose files nothing loads, since their reload is still to be written.
- * This comes before the question, and in a dry run too. It does not fail --strict. */
+/* Names the changed services whose reload command the user has yet to write, so that no program
+ * loads their files. This comes before the question, and in a dry run too. It does not fail
+ * --strict. */
 static void name_undecided(struct apply *a)
 {
     json_auto_t *all =

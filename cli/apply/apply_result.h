@@ -26,14 +26,18 @@ struct apply_result {
 
     /* The remaining members serve only the output. */
     json_t *files, *values, *rights, *kept_services, *given_up, *untested, *warnings; /* arrays */
-    json_t *unverified; /* NULL, or rows as in `files` and `values`, against the verified version */
-    json_t *stops;      /* an array with the causes of the apply's stop */
-    json_t *messages;   /* an array of the messages of site_message.h */
-    json_t *unproven;   /* like `untested`, for gaps in a version that counts as tested */
-    json_t *setups;     /* like `untested`, for the setups that have run */
-    json_t *gaps;       /* {SERVICE: {REASON: {HOST: {}}}}, until these gaps go into `unproven` */
-    json_t *undrained;  /* as `gaps`; each host is true once it is printed */
-    json_t *closed_gaps; /* an object with the closed reasons as its keys */
+    /* The difference from the last version of a present signer, in rows as in `files` and `values`;
+     * or NULL. */
+    json_t *unverified;
+    json_t *stops;    /* an array with the causes of the apply's stop */
+    json_t *messages; /* an array of the messages of site_message.h */
+    /* Like `untested`, for the gaps of a version that still counts as tested. A gap is a reason why
+     * new files may not be in effect, such as a reload without a proof. */
+    json_t *unproven;
+    json_t *setups;      /* like `untested`, for the setups that have run */
+    json_t *gaps;        /* {SERVICE: {REASON: {HOST: {}}}}, until these gaps go into `unproven` */
+    json_t *undrained;   /* as `gaps`; each host is true once it is printed */
+    json_t *closed_gaps; /* its keys are the gaps that some host has disproved since */
     json_t *plan, *arrival, *revert, *waves, *troubles; /* each may be NULL */
 };
 

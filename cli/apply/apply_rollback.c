@@ -1,9 +1,10 @@
-/* The rules of `decree rollback` for the command; agent/health/rollback_rules.h has the rules for
- * a host. A rollback that stops always advises a single command that gets further.
+/* The rules of `decree rollback` for the command; agent/health/rollback_rules.h has the rules for a
+ * host. If a rollback stops, it always advises a single command with which the user can go on.
  *
  * Without a number, the command has to guess its target. The guess is wrong after a failed apply,
- * which has rolled back by itself, and after a rollback, which it would undo. So a person is asked,
- * and a script needs --yes, which counts only if the last event was a successful apply. */
+ * since the hosts have already rolled back by themselves. It is also wrong after a rollback, since
+ * the command would undo this rollback. So a person is asked. A script needs --yes, which counts
+ * only if the last event was a successful apply. */
 #include <inttypes.h>
 
 #include "apply_state.h"

@@ -1,7 +1,7 @@
 /* An apply also looks after the rollouts of earlier versions. It retries each version that hosts
- * have refused after its write, since another service may have been the cause. This is what `decree
- * rollout retry` does: one host goes first, and its failure only holds the change again. The apply
- * also deletes the rollouts of removed services. Neither step can fail it. */
+ * have refused after its write, since another service may have been the cause. As with `decree
+ * rollout retry`, one host goes first, and if it fails, the change is held again. The apply also
+ * deletes the rollouts of removed services. Neither step can fail the apply. */
 #include "apply_state.h"
 #include "clock.h"
 #include "fleet_keys.h"
@@ -102,7 +102,7 @@ static bool has_new_host(const struct fleet *f, const char *cohort)
     return false;
 }
 
-/* Returns the result in words. */
+/* Waits for the result of a retry, and returns it as a text for the user. */
 static const char *await_retry(struct apply *a, const char *cohort, uint64_t deadline_ms)
 {
     uint64_t busy_ms = clock_boot_ms();

@@ -2,8 +2,8 @@
  *
  *     read -> decide -> act -> follow
  *
- * An unchanged site skips the acts, but still asks the hosts: a repeated command must not succeed
- * while they refuse the version. */
+ * An unchanged site usually skips `act`, but the command still reads the state of the hosts. A
+ * repeated command must not succeed while they refuse the version. */
 #include <errno.h>
 #include <inttypes.h>
 
@@ -148,9 +148,10 @@ static int wind_up(struct apply *a, int r)
     return code;
 }
 
-/* Returns whether the command keeps the lock while it waits for the hosts. It does so to revoke
- * permissions, and after a tested version, which the next command would otherwise record as
- * unused. An untested version may take long to arrive, and its fix must not wait so long. */
+/* Returns whether the command keeps the lock while it waits for the hosts. It needs the lock to
+ * revoke permissions. It also keeps the lock after a tested version: until the hosts report this
+ * version, the next command would record it as unused. An untested version may take long to arrive,
+ * and its fix must not wait so long. */
 static bool needs_lock_to_end(const struct apply *a)
 {
     const bool is_tested = a->result.is_written && a->policy.has_turns;
@@ -158,9 +159,9 @@ static bool needs_lock_to_end(const struct apply *a)
     return is_tested || apply_has_unused_permissions(a);
 }
 
-/* Prints the causes of a stop if no step has done so: the steps may have ended early, and an
- * unchanged site has none. `r` is the result of the steps. Returns it, unless a stop changes the
- * result. */
+/* Prints the causes of a stop if no step has done so. The steps may have ended early, and an
+ * unchanged site runs no steps. `r` is the result of the steps, and is returned unless a stop
+ * changes the result. */
 static int heed_untold_stops(struct apply *a, int r)
 {
     if (a->has_told_stops || r == APPLY_BEGINS_AGAIN || a->verdict == APPLY_IS_OVERTAKEN) {
@@ -248,8 +249,9 @@ static void go_back(struct apply *a)
     }
 }
 
-/* Returns whether this failure must still be recorded in the store. A script may answer it with
- * a rollback, which must know that nothing was written. A person's no is not a failure. */
+/* Returns whether this failure must still be recorded in the store. A script may react to the
+ * failure with `decree rollback`, which must then know that nothing was written. If a person has
+ * declined the apply, this is not a failure. */
 static bool has_unnoted_failure(const struct apply *a, int code)
 {
     if (code == EXIT_DONE || code == EXIT_UNREACHABLE || a->is_noted) {
@@ -311,7 +313,7 @@ int apply_run(struct cli *cli, const struct apply_options *options, json_t **ret
                     : "");
             earlier.had_asked = earlier.has_asked;
             place = a.plan.queue;
-            /* So that the next run notices an intervening rollback. */
+            /* Remember this revision, so that the next run notices any rollback after it. */
             if (place.arrived_at == 0) {
                 place.arrived_at = a.store.head->revision + 1;
             }

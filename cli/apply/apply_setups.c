@@ -1,6 +1,6 @@
-/* A host runs its setups as soon as it has claimed its call. So if its plan has a due setup, the
- * claim means that this setup runs. Only an answer can say that the host has not got so far, so
- * a silent host counts as having run it. */
+/* A host runs its setups as soon as it has claimed its call. So if the host's answer to the plan
+ * has a due setup, the command takes the claim as the start of this setup. Only a later answer can
+ * say that the setup has not begun, so a silent host counts as having run it. */
 #include "apply_setups.h"
 
 #include "progress.h"

@@ -1,6 +1,6 @@
 /* Signs a version. A hostile store can keep each statement that it has seen, and show it to the
- * hosts later. So until a person has agreed, the command signs only `for plan`, which lets no
- * host install the version. */
+ * hosts later. So until a person has agreed, the command signs only a statement for a plan, with
+ * which no host installs the version. */
 #include <inttypes.h>
 
 #include "apply_state.h"
@@ -13,7 +13,7 @@
 
 /* ---- tokens ---- */
 
-/* Returns the key with which this apply holds new tokens back. The caller frees it. */
+/* Returns the key with which this apply blocks new join tokens. The caller frees it. */
 static char *hold_key(const struct apply_signature *s)
 {
     return xasprintf(SIGNERS_CHANGING "/%" PRId64, s->changing->id);
@@ -39,9 +39,9 @@ int apply_check_token_hold(struct apply *a)
     return r;
 }
 
-/* Holds new tokens back while the signers change. A host ignores a change of signers that is
- * older than its token (pin.h). So a token from between this signature and its write would keep
- * the former signers. */
+/* Blocks new join tokens while the signers change. A host ignores a change of signers that is older
+ * than its token (pin.h). So if a token were made between this signature and the write of the
+ * version, its host would keep the former signers. */
 static int hold_tokens(struct apply *a)
 {
     enum { TTL_S = 180 }; /* no renewal runs while a person types a passphrase */

@@ -51,8 +51,8 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
     a->record.message = keep_message(a, options->message);
 }
 
-/* The subject is not used for a second apply of the live commit, which does something else, such
- * as a repair. */
+/* A second apply of the live commit does not get its subject, since this apply does something else,
+ * such as a repair. */
 void apply_take_subject(struct apply *a)
 {
     const struct checkout own = a->record.checkout;

@@ -47,8 +47,8 @@ struct apply_signature {
     struct plan_lease *changing;
 };
 
-/* How far the hosts may go in a rollback with --write-first: up to the label `released`.
- * apply_order.c fills it. */
+/* In a rollback with --write-first, only the hosts with an `order` label up to `released` may take
+ * the version. apply_order.c fills this struct. */
 struct apply_order {
     struct plan_lease *lease; /* the lease of the keys with this label, or NULL */
     const char *released;
@@ -81,13 +81,14 @@ enum apply_verdict {
     APPLY_IS_AMENDED,
 };
 
-/* A command begins again if another command has changed the store under it. It keeps these things
- * meanwhile. Begin with {0}. */
+/* A command begins again if another command has changed the store meanwhile. This struct holds the
+ * state shared by all its runs. Begin with {0}. */
 struct apply_earlier {
     struct shaped secrets; /* the values of --secrets, since a pipe can be read only once */
     bool has_secrets;
     bool has_asked;
-    /* An earlier run has asked, and a yes holds only for the change shown before it. */
+    /* An earlier run has asked the user. The earlier yes covered only the change shown then, so
+     * this run must ask again. */
     bool had_asked;
     struct texts pruned_services; /* in `memory`; as in struct apply_options */
     struct arena memory;
@@ -115,7 +116,8 @@ struct apply {
     bool has_told_stops;
     bool retries;     /* the site is unchanged, and its failed hosts try again */
     bool runs_setups; /* the site is unchanged, and hosts run the setups that were left */
-    /* A rollback to an equal site, as after --repair; it may still restore edits. */
+    /* The rollback's target has the same site, as after an apply with --repair. The rollback may
+     * still restore edits by hand, if the undone version has overwritten them. */
     bool is_for_edits;
 
     /* The work on the hosts. */
@@ -129,7 +131,7 @@ struct apply {
     json_t *unproven;
     enum apply_verdict verdict;
     bool had_down; /* some service was down before the write */
-    /* Hosts have refused puts, which may be the cause of a failure, and not the version. */
+    /* Hosts have refused puts, so a failure may be due to these puts, and not to the version. */
     bool has_refused_puts;
 
     /* The command's writes to the store. */
@@ -164,7 +166,8 @@ static inline int64_t apply_number(const struct apply *a)
 /* ---- apply_state.c ---- */
 
 void apply_init(struct apply *a, struct cli *cli, const struct apply_options *options);
-/* Makes the subject of the commit the message of the version, unless the commit is live already. */
+/* Uses the subject of the git commit as the version's message, unless the commit is live
+ * already. */
 void apply_take_subject(struct apply *a);
 void apply_deinit(struct apply *a);
 #define _cleanup_apply_ _cleanup_(apply_deinit)
@@ -176,7 +179,8 @@ void apply_warn(struct apply *a, struct bytes lines);
 int apply_fetch(struct apply *a, struct needs *needs);
 /* Fills record.user, unless it is known. */
 void apply_find_user(struct apply *a);
-/* Ends the output of a command that has lost the store, with the fate of the version. */
+/* Sets the last line for a command that has lost the store. fate_consume says whether the version
+ * is written. */
 void apply_say_lost(struct apply *a, char *fate_consume);
 /* Returns whether standard input is a terminal, and the output is not JSON. */
 bool apply_can_ask(const struct apply *a);
@@ -189,8 +193,8 @@ uint64_t apply_silence_ms(const struct apply *a);
 
 /* ---- apply_drains.c ---- */
 
-/* Finds the hosts that keep each service in the balancers, and names the drains that would
- * protect nobody. Call it after apply_find_hosts, and before the first call. */
+/* Finds the hosts that keep each service in the balancers, and warns of skipped or useless drains.
+ * Call it after apply_find_hosts, and before the first call. */
 void apply_foresee_drains(struct apply *a);
 void apply_note_undrained(struct apply *a, const char *host, const struct call_gaps *undrained);
 
@@ -220,8 +224,8 @@ void apply_name_down(struct apply *a);
 
 /* ---- apply_order.c ---- */
 
-/* These keep the `order` of services in a rollback with --write-first, and do nothing otherwise.
- * Call them before and after the write. */
+/* These make the hosts follow the option `order` in a rollback with --write-first, and do nothing
+ * otherwise. Call them before and after the write. */
 int apply_order_begin(struct apply *a);
 void apply_order_finish(struct apply *a);
 
@@ -231,8 +235,8 @@ void apply_order_finish(struct apply *a);
 int apply_sign(struct apply *a, enum statement_purpose purpose);
 /* Fails if the key that holds new tokens back has expired. Call it before the write. */
 int apply_check_token_hold(struct apply *a);
-/* For an unchanged, signed site: writes SIGNED_SCOPES again if it differs from the site, since
- * older commands do not keep it up to date. */
+/* For an unchanged, signed site: writes SIGNED_SCOPES again if it differs from the site, since a
+ * command of an earlier release does not keep this key up to date. */
 void apply_repair_scopes(struct apply *a);
 /* Returns the hosts of a signed site that had no pin at the start, as an array, which the caller
  * owns. */
@@ -248,8 +252,8 @@ int apply_compare_roles(struct apply *a, struct role_changes *ret);
 int apply_check_user(struct apply *a);
 /* Returns whether a plan would show a secret to a group whose services do not name it. */
 bool apply_would_leak(const struct apply *a);
-/* Returns whether this group has hosts, and lacks a permission that they need to test the
- * version. apply_grant_early ends that. */
+/* Returns whether this group has hosts, and lacks a permission that they need to test the version.
+ * It returns false after apply_grant_early. */
 bool apply_awaits_grant(const struct apply *a, const char *group);
 /* Gives the groups with hosts their new permissions, so that they can test the version. */
 int apply_grant_early(struct apply *a);
@@ -338,7 +342,7 @@ void apply_explain_plan(struct apply *a);
 
 /* ---- apply_plan.c ---- */
 
-/* Before the plan opens: sets how long it outlasts a lost link. */
+/* Sets how long the plan survives a lost connection to the store. Call it before the plan opens. */
 void apply_set_lease(struct apply *a);
 /* Asks the hosts, and leaves the plan open. Appends the diffs. */
 int apply_plan(struct apply *a, struct strbuf *ret_diffs);
@@ -388,11 +392,11 @@ int apply_is_overtaken(struct apply *a, bool *ret);
 int apply_check_unchanged(struct apply *a);
 /* Fails after an incident: an operator has frozen the site, or has put a value of this version. */
 int apply_check_incident(struct apply *a);
-/* Returns the conditions under which a txn may assume that there is no incident, or NULL if too
- * many values change. The caller owns the result. */
+/* Returns comparisons for a txn, which fail after an incident. Returns NULL if too many values
+ * change. The caller owns the result. */
 json_t *apply_guard_incident(const struct apply *a);
-/* Uploads large parts before the last round, since a host could fail during an upload after its
- * confirmation. Sets *ret_has_worked if there were any. */
+/* Uploads large parts before the hosts confirm the version for the last time, so that the commit
+ * can follow at once. Sets *ret_has_worked to whether there were any large parts. */
 int apply_upload_ahead(struct apply *a, bool *ret_has_worked);
 /* Tries once to write the version, and sets result.is_written on success. It returns 0 without a
  * write if a host has answered since plan.seen, or may have. The caller then reads the answers,
@@ -407,8 +411,8 @@ enum { APPLY_BEGINS_AGAIN = CMD_SAID_NO + 1 };
 /* Gives the lock up, asks the question, and takes the lock again after a yes. Returns
  * CMD_SAID_NO for a no, and APPLY_BEGINS_AGAIN if the store has changed meanwhile. */
 int apply_confirm(struct apply *a, const char *question);
-/* Takes the lock and the lent permissions again. Returns APPLY_BEGINS_AGAIN if the store has
- * changed meanwhile. */
+/* Takes the lock again, and grants the permissions for the plan again. Returns APPLY_BEGINS_AGAIN
+ * if the store has changed meanwhile. */
 int apply_step_in_again(struct apply *a);
 
 /* ---- apply_stops.c ---- */
@@ -416,17 +420,16 @@ int apply_step_in_again(struct apply *a);
 /* Prints the causes of a stop, from the change set and from the hosts' answers. Returns the
  * worst effect. Further calls print nothing. */
 enum stop_effect apply_tell_stops(struct apply *a);
-/* Like apply_tell_stops, but returns CMD_SAID_NO if some cause cannot be lifted by a question,
- * and else 0. */
+/* Like apply_tell_stops, but returns CMD_SAID_NO if some cause stops the apply without a question
+ * to the user, and else 0. */
 int apply_heed_stops(struct apply *a);
 /* After apply_heed_stops: asks about each kind of cause. Returns as apply_confirm does. */
 int apply_ask_about_stops(struct apply *a);
 
 /* ---- apply_rollback.c ---- */
 
-enum {
-    ROLLBACK_STAYS = APPLY_BEGINS_AGAIN + 1
-}; /* there is nothing to roll back, and the user knows */
+/* A further result: there is nothing to roll back, and the command has told the user so. */
+enum { ROLLBACK_STAYS = APPLY_BEGINS_AGAIN + 1 };
 
 /* Returns whether the user has named no version, so the command chooses its target. */
 bool rollback_lacks_number(const struct apply *a);
@@ -482,7 +485,7 @@ bool apply_has_stuck_services(const struct apply *a);
 /* Lets such services try an earlier version again, and waits for the result. A dry run only names
  * them. */
 void apply_retry_versions(struct apply *a);
-/* After the write: deletes the keys of the removed services. */
+/* After the write: deletes the rollouts of the removed services from the store. */
 void apply_sweep_rollouts(struct apply *a);
 
 /* ---- apply_steps.c ---- */

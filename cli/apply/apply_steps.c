@@ -2,8 +2,9 @@
  *
  *     sign -> grant -> plan -> stop or ask -> canaries -> waves -> witnesses -> write
  *
- * The table at the end has the steps. A step returns 0 to go on, STEPS_END, or a failure. Whatever
- * happens, apply_run.c then ends the plan, and takes back the permissions that it has lent. */
+ * The table at the end has the steps. A step returns 0 to go on, STEPS_END, or a failure. In each
+ * case, apply_run.c then ends the plan. If nothing is written, it also revokes the permissions
+ * granted for the plan. */
 #include <errno.h>
 #include <inttypes.h>
 
@@ -57,8 +58,9 @@ static int confirm_signing(struct apply *a)
 }
 
 /* Returns whether the command must ask before it writes. An apply asks unless --yes is given. A
- * rollback asks a person if it has no number, if it has doubts, or if an earlier run has asked.
- * Doubts do not count for a former signer's version, since the person has just read all of it. */
+ * rollback asks a person if it has no number, if it may do more or less than expected (doubts.c),
+ * or if an earlier run has asked. The second reason does not count for a former signer's version,
+ * since the person has just read its whole difference. */
 static bool must_ask(const struct apply *a)
 {
     const bool has_doubts = a->change.back.is_doubtful && !a->change.signing.is_of_former_signer;
@@ -88,8 +90,9 @@ static int sign(struct apply *a)
     return r != 0 ? -EINVAL : 0;
 }
 
-/* Signs the version `for apply` after the yes. The open plan must end first, since the hosts
- * keep its proposal, whose statement lets them install nothing. */
+/* After the user's yes, signs the statement with which hosts may install the version. The open plan
+ * must end first. The hosts would otherwise keep its proposal, whose statement lets them install
+ * nothing. */
 static int sign_after_consent(struct apply *a)
 {
     if (!a->change.signing.is_on || a->signature.statement.purpose == STATEMENT_FOR_APPLY) {
@@ -117,8 +120,8 @@ static int spare_secrets(struct apply *a)
         "for the time of the plan, add --yes");
 }
 
-/* On etcd, the plan itself could reveal a secret through the history. So this cause stops the
- * apply before any host is asked. */
+/* On etcd, the plan itself could reveal a secret through the history. So STOP_SHARED_PREFIX stops
+ * the apply before any host is asked. */
 static int spare_history(struct apply *a)
 {
     for (size_t i = 0; i < a->change.n_stops; i++) {
@@ -317,7 +320,7 @@ static int take_turns(struct apply *a)
     return end_with(a, APPLY_IS_REFUSED);
 }
 
-/* The reads for the steps after the write travel with the end of the plan. */
+/* Ends the plan. The reads for the steps after the write share its round trip. */
 static int end_written_plan(struct apply *a)
 {
     struct read_list reads = {0};

@@ -1,6 +1,6 @@
-/* Tells the user all causes of a stop, and asks a person wherever a yes can lift them.
- * cli/changeset/stops.h decides. This file adds the causes unknown to the change set: the
- * hazards of the hosts, and the times of new jobs. */
+/* Tells the user why an apply stops, and asks a person wherever a yes can override the cause.
+ * cli/changeset/stops.h decides. This file adds the causes unknown to the change set: the hazards
+ * reported by hosts (hazard.h), and new jobs at a time skipped by daylight saving. */
 #include "apply_state.h"
 #include "site_jobs.h"
 
@@ -67,7 +67,8 @@ static void tally_record(struct hazard_tally *t, struct apply *a, const struct h
     for (size_t i = 0; i < host->hazards.n; i++) {
         struct hazard h = host->hazards.all[i];
 
-        /* A hazard in a record never stops an apply, whatever a stolen host may write. */
+        /* A hazard from a host's record only gives a warning. Otherwise a compromised host could
+         * block each apply. */
         h.is_old = true;
         if (!has_compared(plan_answers_find(&a->answers, host->name), h.service)) {
             tally_add(t, &h, host->name);
@@ -251,8 +252,8 @@ enum stop_effect apply_tell_stops(struct apply *a)
     return a->worst_stop;
 }
 
-/* The error goes to standard error and to the log of versions. It names a single cause, and only
- * counts several. */
+/* The error goes to standard error and to the log of versions. If there is a single cause, the
+ * error names it. Otherwise it only gives their number. */
 int apply_heed_stops(struct apply *a)
 {
     const json_t *first;
@@ -280,7 +281,8 @@ static bool has_obstacle(const struct apply *a, enum stop_kind kind)
     return false;
 }
 
-/* Without these services the version differs, so the hosts must plan it anew. */
+/* The user has agreed to remove the services missing from the directory. This changes the version,
+ * so the command begins again, with a new plan. */
 static int begin_without_services(struct apply *a)
 {
     struct apply_earlier *earlier = a->earlier;

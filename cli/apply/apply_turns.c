@@ -1,5 +1,6 @@
-/* The shell around fleet/coordinator.h: it does the machine's work in the store, hands it the
- * answers of the hosts, and shows what happens. It decides nothing about hosts. */
+/* Does the I/O for the coordinator (fleet/coordinator.h): it does the coordinator's work in the
+ * store, hands it the answers of the hosts, and prints the progress. It decides nothing about
+ * hosts. */
 #include <inttypes.h>
 
 #include "apply_calls.h"
@@ -25,7 +26,8 @@ enum {
     PRESENCE_MS = 1000, /* the time between two checks for departed hosts */
     SILENT_MS = 5000,   /* after this time, the output names a host that has not claimed its call */
     HOSTS_PER_COLLECT_MS = 500,
-    SHOW_MS = 3000, /* so long a result waits for equal results of other hosts */
+    /* A result is printed at most this much later, so that equal results can share a line. */
+    SHOW_MS = 3000,
 };
 
 struct shell {
@@ -39,13 +41,13 @@ struct shell {
     uint64_t named_bake_ms; /* when the last announced bake began */
     uint64_t look_ms;       /* when to check for a freeze or a put again */
     int64_t named_round;    /* the last round whose overdue hosts the output has named */
-    /* The output has named the slow units of the hosts called until then. */
+    /* For the hosts called up to this time, the output has named the slow units. */
     uint64_t named_call_ms;
     uint64_t presence_ms; /* when to check for departed hosts again */
-    /* The output has named the silent hosts called until then. */
+    /* Among the hosts called up to this time, the output has named the silent hosts. */
     uint64_t named_silence_ms;
     bool has_named_first;
-    bool has_left; /* the command no longer hears the hosts */
+    bool has_left; /* the command has given up, and reads no further answers */
 };
 
 /* ---- output ---- */
@@ -643,13 +645,14 @@ static bool must_catch_up(const struct apply *a, int r)
     if (a->turns.phase == PHASE_WRITTEN || a->plan.number == 0) {
         return false;
     }
-    if (r == V3_UNREACHABLE) { /* a write that may have happened is settled first */
+    /* If the version may have been written, the command must first find out for sure. */
+    if (r == V3_UNREACHABLE) {
         return !a->commit.is_unsure && rpc_may_return(a->cli->rpc) && !open_plan_is_lost(&a->plan);
     }
     return r == 0 && open_plan_may_lag(&a->plan);
 }
 
-/* While the operator's login is in doubt, no further host gets the version. */
+/* While the operator's SSH login is being tested (lockout.h), no further host gets the version. */
 static struct coordinator_action next_action(struct shell *s)
 {
     const int r = s->gate.pid == 0 ? lockout_step(&s->lockout) : 0;

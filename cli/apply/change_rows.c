@@ -31,8 +31,8 @@ static void add_empty_rosters(
     }
 }
 
-/* Shows the signer the group's list of given-up files if no trusted version has it. The new
- * version carries these lines on, and they rest on the store's word. */
+/* Shows the signer the group's list of given-up files (given_up.h) if no trusted version has this
+ * list. The new version copies its lines, and the store could have forged them. */
 static void add_adopted_rules(
     const struct changeset *c, const struct site_group *g, struct strbuf *text)
 {

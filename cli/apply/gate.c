@@ -31,8 +31,8 @@ static bool is_in_any(const struct apply_host *h, const json_t *groups)
     return false;
 }
 
-/* Lists the hosts with the version, and the other hosts of their groups. Only these do the same
- * work, so only they are fit for a comparison. */
+/* Lists the hosts with the version, and the other hosts of their groups. The gate may compare the
+ * two lists, and only hosts of the same groups do comparable work. */
 static void list_hosts(struct host_table all, struct strbuf *changed, struct strbuf *unchanged)
 {
     json_auto_t *groups = json_object();

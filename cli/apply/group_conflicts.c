@@ -1,5 +1,6 @@
-/* The first group of a host wins. But the order comes from past commands, and git does not show
- * it: two hosts of the same groups may differ. */
+/* If several groups of a host have a value for a key, the host's first group wins. But the order of
+ * its groups comes from past commands, and git does not show it. So two hosts with the same groups
+ * may get different values. */
 #include "group_conflicts.h"
 
 #include "progress.h"

@@ -4,9 +4,10 @@
  *     BASELINE -> AWAITS_HOST -> FIRST_TRY -> PAUSES -> LAST_TRY -> the version fails
  *         ^-- skipped --'            `-> OVER <------------'
  *
- * The second login begins as soon as this host has the version, and no further host is called
- * meanwhile. It must reach as far as the baseline: an account that has lost its shell may still
- * forward. If the connection of the command is cut too, the hosts roll back by its lease. */
+ * The first login is the baseline. The second begins as soon as this host has the version, and no
+ * further host is called meanwhile. It must get as far as the first, since an account that has lost
+ * its shell may still forward ports. If the version also cuts the command's own connection, the
+ * plan's lease expires, and the hosts roll back. */
 #include "lockout.h"
 
 #include "clock.h"
@@ -111,8 +112,8 @@ static int begin_login(struct lockout *l, const char *ssh_host, enum lockout_sta
 /* Begins the first login to the next SSH host that may change. If there is none, an earlier
  * chosen host stays chosen, since it may yet take its turn.
  *
- * Only a login tells for sure which host an SSH name leads to. But each login may cost a prompt,
- * so a name that matches an unchanged host is skipped without one. */
+ * Only a login tells for sure which host an SSH name leads to. But each login may prompt the user,
+ * so a name that matches an unchanged host is skipped without a login. */
 static int try_next_host(struct lockout *l)
 {
     while (l->n_seen < l->ssh_hosts.n) {

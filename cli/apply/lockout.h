@@ -25,7 +25,8 @@ struct lockout {
 
     enum lockout_state state;
     struct texts ssh_hosts;
-    size_t n_seen; /* how many of ssh_hosts were tried; a baseline logs in to the last of them */
+    /* How many of ssh_hosts were tried. The first login goes to the last of these. */
+    size_t n_seen;
     const char *why_not;  /* why the login is untested so far */
     const char *ssh_host; /* the chosen host, as the user names it for ssh */
     const char *host;     /* the name of the same host in Decree */

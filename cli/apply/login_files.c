@@ -57,8 +57,8 @@ static bool may_change_unnamed(const struct site *site, const struct plan_line *
     return false;
 }
 
-/* An answer names only the first changed files. Any other file of the service may be among the
- * rest. */
+/* A host's answer to the plan names only its first few changed files. If it leaves some out, any
+ * file of the service may change. */
 bool login_files_change(const struct site *site, const struct plan_line *line)
 {
     for (size_t i = 0; i < line->files.n; i++) {

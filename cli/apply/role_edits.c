@@ -1,8 +1,8 @@
 /* A member takes many edits in one call (site.proto). If this call fails, or the store is etcd,
  * each edit gets a call of its own, which also tells why it has failed.
  *
- * The call with many edits names the revision of the roles, so the member rejects a late copy of
- * it. Only this call is therefore repeated after a lost reply. */
+ * The call with many edits names the revision of the roles, so the member rejects a delayed
+ * duplicate of it. A single edit has no such protection, and is not repeated after a lost reply. */
 #include "role_edits.h"
 
 #include "changeset.h"
@@ -27,8 +27,8 @@ static void add_some(
     }
 }
 
-/* A host that may read only "/a/" takes the key "/a" for missing. So the permission for the key
- * is granted before the permission for the prefix, and revoked after it. */
+/* If a host may read the prefix "/a/" but not the key "/a", it treats the key as missing. So the
+ * permission for the key is granted before the permission for the prefix, and revoked after it. */
 void role_edits_add(struct role_edits *e, const char *group, struct texts keys, bool revokes)
 {
     const struct role_edit model = {.group = group, .revokes = revokes};

@@ -1,9 +1,10 @@
-/* A line begins with the step for a pass, and else with the result:
+/* The line of a canary, a witness or a passed wave begins with this step. Any other line begins
+ * with the result:
  *
  *     canary   web1: passed in 1.4 s: nginx
  *     wave 1   web2, web3: passed in 0.4 s
  *     failed   web4, web5: nginx: verify-failed: exited with status 22
- *     back     web1, web2, web3 */
+ *     rolled back web1, web2, web3 */
 #include "turn_rows.h"
 
 #include <unistd.h>

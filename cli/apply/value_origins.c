@@ -1,5 +1,5 @@
-/* A printed row has the file in place of the key's layer. In a stored row, the file follows on a
- * line of its own:
+/* A printed row shows the file and line in place of the key's prefix for a group or a host. In a
+ * stored row, the file follows on a line of its own:
  *
  *     change   web/values.yaml:2  /web/keepalive  "65" -> "75"
  *
