@@ -1,6 +1,5 @@
-/* The order of the decisions. The table at the end has it on one screen: first the site is made
- * whole, then it is compared with the store, and last come the refusals that need the difference.
- */
+/* Runs the stages of the change set, in the order of the table at the end. They first complete the
+ * new site, then compare it with the store, and last check this difference. */
 #include "group_overlap.h"
 #include "quantity.h"
 #include "site_pack.h"
@@ -145,9 +144,9 @@ static int suggest_large_files(struct changeset *c)
 
 /* ---- the last refusals ---- */
 
-/* Adds a stop if a group could read a new secret in etcd's history. The group loses its wide
- * permission for the plan, but gets it back if the apply fails. Decree's store then hides the
- * past of proposed values from it, and etcd cannot. */
+/* Adds a stop if a group could read a new secret in etcd's history. A group whose prefix covers the
+ * secret loses this permission for the plan, but gets it back if the apply fails. Decree's own
+ * store then still hides old proposed values from the group, but etcd does not. */
 static int check_history(struct changeset *c)
 {
     for (size_t i = 0; i < c->roles.n && c->store->is_on_etcd && c->policy.reads_directory; i++) {

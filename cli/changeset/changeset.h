@@ -47,7 +47,7 @@ enum value_action {
     VALUE_SECRET_KEPT,
     VALUE_SECRET_ADOPTED, /* the store has the supplied secret already */
     VALUE_SECRET_RETYPED, /* a text becomes a boolean, or the reverse */
-    VALUE_ROSTER,         /* the hosts of a group differ from the trusted list */
+    VALUE_ROSTER,         /* a group's list of hosts differs from the last trusted list */
     VALUE_DERIVED,        /* a derived key: the shapes of values, or a signed list */
 };
 
@@ -57,15 +57,15 @@ struct value_change {
     struct bytes earlier; /* for VALUE_ROSTER, the list of hosts to compare with */
 };
 
-/* A file on the hosts that no section has any more. */
+/* A file on the hosts that no service of the new version writes any more. */
 struct file_change {
     enum file_fate { FILE_REMOVED, FILE_KEPT, FILE_KEPT_UNASKED, FILE_KEPT_AS_BEFORE } fate;
     const char *group, *dest;
     bool keeps_all_files; /* it is a tree, and other sections have taken its files over */
 };
 
-/* How the role of a group must change: the keys that it may read from now on, and no longer. A
- * prefix ends with a slash. */
+/* How the role of a group must change. From now on it may read the keys in `grants`, and may no
+ * longer read the keys in `revocations`. A prefix ends with a slash. */
 struct role_change {
     const char *group;
     struct texts grants, revocations;
@@ -87,11 +87,13 @@ struct way_back {
     int64_t until;             /* in a merge, the changes after this revision stay */
     struct site before, after; /* in a merge, the sites of `target` and `undone` */
     struct tree secrets;       /* the secrets of the target, as version_read_secrets gives them */
-    /* The secrets changed by the undone versions; this tree and the next two need only keys. */
+    /* The secrets changed by the undone versions. In this tree and the next two, only the keys
+     * matter. */
     struct tree changed_secrets;
     struct tree unwanted_secrets; /* the rollback deletes these secrets */
     struct tree present_secrets;  /* these secrets stay as the current version has them */
-    /* These puts stood in place of the target's values; is_skipped marks a deletion. */
+    /* These puts overrode the target's values while the target was live, and the rollback may
+     * restore them. is_skipped marks a deleted key. */
     struct tree puts;
     bool is_doubtful; /* a person should look at the notices first */
     /* If the new version brings back an undone version, these are the undone version and its
@@ -99,8 +101,8 @@ struct way_back {
     const struct version_record *returning, *undone_by;
 };
 
-/* The fate of the secrets. A key in neither `staying` nor `skipped` is compared like any other
- * value. */
+/* The decisions about the secrets. A key in neither `staying` nor `skipped` is compared like any
+ * other value. */
 struct secret_changes {
     struct shaped supplied; /* by --secrets, or from the history for a rollback */
     struct tree staying;    /* these secrets are left alone, and the new record names them */
@@ -114,7 +116,7 @@ struct signing {
     bool is_on;
     struct trust trust;
     struct pairs usable; /* the signers whose keys the hosts know */
-    struct pairs pinned; /* before an apply, the hosts should have these signers */
+    struct pairs pinned; /* before this apply, the hosts should trust these signers */
     /* In a rollback, the signing keys of the versions from which it is made. */
     struct texts from;
     struct signed_store store;
@@ -123,12 +125,13 @@ struct signing {
     struct site older;
     const struct site *verified; /* borrowed: the newest version of a present signer; or NULL */
     int64_t verified_number;
-    struct sealed sealed; /* the new version may keep these signed secrets */
+    struct sealed sealed; /* the new version may keep these digests of signed secrets */
     /* A former signer has signed the target of the rollback, so a person must vouch for it. */
     bool is_of_former_signer;
     /* Somebody other than a signer has changed the secrets since the base. */
     bool has_stale_secrets;
-    /* How many keys keep a put that the hosts would ignore once these keys are signed. */
+    /* The number of keys that become signed while they keep a put, which the hosts would then
+     * ignore. */
     size_t n_ignored;
     bool trusts_last;
     bool renews; /* all hosts must see the new statement, even if nothing else changes */
@@ -139,7 +142,8 @@ struct signing {
     struct site_difference unverified;
     bool is_irreversible; /* no earlier version is signed, so no rollback can undo this one */
 
-    /* The command heeds these before it signs anything, since even a plan runs commands. */
+    /* The command handles these before it signs anything, since even a plan runs commands on the
+     * hosts. */
     const char *objection;  /* why the version must not be signed, or NULL */
     struct texts questions; /* each needs a person's yes */
 };

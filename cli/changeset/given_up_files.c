@@ -63,8 +63,8 @@ static struct given_up_line *add_line(struct listing *l, enum given_up_kind kind
 
 /* ---- the two sites ---- */
 
-/* Returns the bits of the group's attributes for this dest, or NULL if no section and no tree
- * has the dest. */
+/* Returns a JSON integer with a bit for each file attribute, such as the mode, that the group sets
+ * for this dest. Returns NULL if the group has no such file or tree. */
 static const json_t *attrs_of(const struct site_group *g, const char *dest)
 {
     return g != NULL ? json_object_get(g->dests, dest) : NULL;
@@ -137,7 +137,7 @@ static bool loses_files(const struct listing *l, const char *tree)
     return false;
 }
 
-/* Returns whether a section with a dest below the tree goes. */
+/* Returns whether the new version drops a section whose dest lies within the tree. */
 static bool loses_sections(const struct listing *l, const char *tree)
 {
     const json_t *section;
@@ -156,10 +156,10 @@ static bool loses_sections(const struct listing *l, const char *tree)
 
 /* ---- the lines of earlier versions ---- */
 
-/* Returns whether an earlier line for this dest still applies. The line of a file ends when a
- * section has the dest again. A rollback also adds a line for a remaining tree (compare_trees).
- * This line ends when a section within the tree goes, since the files of this section may have
- * to stay. */
+/* Returns whether an earlier line `file` for this dest still applies. For a single file, the line
+ * ends when the site has the dest again. A rollback also adds this line for a tree that stays in
+ * the site but loses files (compare_trees). The tree's line ends when a section within the tree is
+ * dropped, since the line would also remove this section's files, which may have to stay. */
 static bool is_still_given_up(const struct listing *l, const char *dest)
 {
     if (is_tree(dest) && attrs_of(l->last, dest) != NULL) {
@@ -199,7 +199,8 @@ static bool still_holds(const struct listing *l, const struct given_up_line *lin
         return is_still_given_up(l, line->dest);
     case GIVEN_UP_MOVED:
         return !has_section(l->wanted, line->dest);
-    /* The line is not carried over, so a later version that switches the file off can keep it. */
+    /* Each version adds its own lines `off`. Otherwise a later version could not switch a file off
+     * and still keep it on the hosts. */
     case GIVEN_UP_OFF:
         return false;
     case GIVEN_UP_BACK:
@@ -263,7 +264,7 @@ static bool is_kept_in(const struct given_up *list, const char *dest)
     return removed == NULL || !removed->is_gone;
 }
 
-/* Returns whether other sections take over each file of a tree that goes, as when its only file
+/* Returns whether other sections take over each file of a dropped tree, as when its only file
  * becomes a template. */
 static bool keeps_all_files(const struct listing *l, const char *tree)
 {
@@ -292,8 +293,9 @@ static void note_file(const struct listing *l, enum file_fate fate, const char *
         text_keep(&c->memory, dest), is_tree(dest) && keeps_all_files(l, dest)};
 }
 
-/* Returns the list with the target's decision on this dest. If --only keeps later versions, the
- * list of its target counts only for the dests leaving the site. */
+/* Returns the list in which to look up whether the rollback's target had removed or kept this dest.
+ * If --only keeps later versions, the list from before the undone version counts only for the dests
+ * dropped by the rollback. The current list counts for all other dests. */
 static const struct given_up *list_of_target(const struct listing *l, const char *dest)
 {
     const bool is_undone = attrs_of(l->last, dest) != NULL && attrs_of(l->wanted, dest) == NULL;
@@ -343,8 +345,9 @@ static void compare_section(struct listing *l, const char *name, const json_t *b
     }
 }
 
-/* Several trees may share a dest. If one of them goes, its files are given up like the files of
- * a section. Otherwise a host would take them for files deleted from the remaining trees. */
+/* Several trees may share a dest. If the new version drops one of them, each of its files gets a
+ * line, like the file of a dropped section. Otherwise a host would treat these files as deleted
+ * from the remaining trees, and would always remove them. */
 static void compare_shared_tree(struct listing *l, const char *tree)
 {
     const size_t n_left = count_sections(l->wanted, tree);
@@ -363,8 +366,9 @@ static void compare_shared_tree(struct listing *l, const char *tree)
     }
 }
 
-/* A host deletes the files that a tree has lost in any case. Only a rollback brings back the files
- * that the host has found in their places. */
+/* If a file leaves a tree, the hosts delete it without any line in the list. In a rollback they
+ * must also restore the original from before the site's file, so the tree gets a line. If a later
+ * apply deletes a file from this tree, the file gets a line as an exception. */
 static void compare_trees(struct listing *l)
 {
     const json_t *unused;
@@ -413,7 +417,7 @@ static bool is_gone_in_target(const struct listing *l, const char *dest)
     return false;
 }
 
-/* Returns whether the list has a kept file, and a rollback has gone back to before it was kept. */
+/* Returns whether a later rollback has undone any line `kept` of the list. */
 static bool has_reverted_keeping(const struct given_up *list)
 {
     for (const struct given_up_line *line = list->lines; line < list->lines + list->n; line++) {
@@ -425,10 +429,11 @@ static bool has_reverted_keeping(const struct given_up *list)
     return false;
 }
 
-/* Returns the revision to whose state the hosts restore the given-up files. This is usually the
- * revision of the target. If the target was a rollback itself, it is the revision to which this
- * rollback went, which the last line of its list has. Later applies carry the line on, so it
- * counts for them only if the rollback has undone the keeping of a file. */
+/* Returns the revision whose files the hosts restore in place of the given-up files. This is
+ * usually the revision of the target. If the target is a rollback itself, it is the revision that
+ * this earlier rollback went back to, which is in the line `back` at the end of the target's list.
+ * Later applies copy this line. If the target is such an apply, the line counts only if the earlier
+ * rollback has undone a line `kept`. */
 static int64_t revision_of_target(const struct listing *l)
 {
     const struct given_up *list = &l->of_target;
@@ -441,7 +446,7 @@ static int64_t revision_of_target(const struct listing *l)
     return way_back_is_partial(l->c) ? l->c->store->head->revision : l->c->back.revision;
 }
 
-/* Returns whether the rollback undoes the version that has kept the files of this line. */
+/* Returns whether this is a line `kept`, and the rollback undoes the version that has added it. */
 static bool ends_keeping(const struct listing *l, const struct given_up_line *line)
 {
     if (line->kind != GIVEN_UP_KEPT || line->revision < revision_of_target(l)) {
@@ -453,8 +458,8 @@ static bool ends_keeping(const struct listing *l, const struct given_up_line *li
     return is_kept_in(&l->earlier, line->dest);
 }
 
-/* Adds the lines of a rollback. Afterwards, only the files removed in its target still count as
- * gone. */
+/* Adds the line `back` of a rollback. Afterwards a dest is marked as `gone` only if it was so
+ * marked in the target's list. */
 static void go_back(struct listing *l)
 {
     for (size_t i = 0; i < l->next.n; i++) {
@@ -470,8 +475,9 @@ static void go_back(struct listing *l)
     }
 }
 
-/* After a restore of the store, hosts may have files of lost versions. The command cannot
- * compare the site with these versions, so it adds each line for their possible files. */
+/* After the store is restored from a backup, hosts may have files of newer, lost versions. The
+ * command cannot compare the site with these versions. So it adds the line `lost`, and in a
+ * rollback also each line that any dest of the site might need. */
 static void give_up_lost_versions(struct listing *l)
 {
     json_t *sections = l->wanted != NULL && l->c->policy.goes_back ? l->wanted->sections : NULL;
@@ -517,8 +523,8 @@ static void list_lines(struct listing *l)
 
 /* ---- the lists ---- */
 
-/* Returns whether the list must be stored. A group that has left the site keeps its list only if
- * its hosts have more to do than to keep files. */
+/* Returns whether the list must be stored. A group that has left the site needs its list only if
+ * some line is not `kept`, so that its hosts have work to do. */
 static bool is_needed(const struct listing *l)
 {
     for (size_t i = 0; i < l->next.n; i++) {
@@ -529,8 +535,9 @@ static bool is_needed(const struct listing *l)
     return false;
 }
 
-/* Returns the site whose lists describe the target. The site of a merge has the lists of the
- * current version, so if --only undoes the current version, the site before it counts instead. */
+/* Returns the site whose lists describe the rollback's target. The site of a rollback with --only
+ * has the lists of the current version. If this rollback undoes the current version, these lists
+ * are wrong, so the site of the version before it counts instead. */
 static const struct site *site_with_lists(const struct changeset *c)
 {
     return c->policy.merges && !way_back_is_partial(c) ? &c->back.before : &c->site;

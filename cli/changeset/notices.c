@@ -1,4 +1,4 @@
-/* Decisions leave notices for the user, and never read them. */
+/* Collects the messages for the user. The stages only add them, and no decision depends on them. */
 #include <stdarg.h>
 
 #include "stages.h"

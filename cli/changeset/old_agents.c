@@ -1,6 +1,6 @@
-/* A release works together only with the release before it. An older agent could misread a version
- * in silence, so an apply stops while such an agent runs on a host that the version concerns. A
- * rollback must not wait for an upgrade, and only warns. */
+/* A release is compatible only with the release before it. An older agent could misread a version
+ * without any error, so an apply stops while such an agent runs on a host that the version
+ * concerns. A rollback must not wait for an upgrade, and only warns. */
 #include "stages.h"
 
 #define OLDEST_AGENT "0.8.0"

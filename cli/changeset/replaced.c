@@ -1,12 +1,16 @@
-/* A rollback must restore values that the files of its target do not have: secrets, and puts. So
- * a version keeps each secret and each put replaced by it, and the puts standing in place of the
- * site's plain values. The command encrypts these entries.
+/* A rollback must restore values that are not in the files of its target: secrets, and puts. So a
+ * version keeps an entry for each secret and each put that it replaces. It also keeps an entry for
+ * each put that overrides a plain value of the site and stays in place. The command encrypts these
+ * entries.
  *
- * An entry is its base, a line break, a letter, and the value. The base names the site's own
- * value at this time, so a rollback can tell whether the entry belongs to its target. It is
- * STANDS if the version leaves the key alone. The letter HAS_DELETED also records that a
- * rollback has deleted a value of its site, since an absent key has no revision that could show
- * it. */
+ * An entry consists of a base, a line break, a letter, and the value. The base identifies the value
+ * that the previous version had for the key, so a rollback can tell whether the entry belongs to
+ * its target. The base is STANDS if the version leaves the put in place.
+ *
+ * The letter says whether the key had a value (HAS_VALUE), did not exist (IS_ABSENT), or had a
+ * value that is lost (IS_GONE). HAS_DELETED is like HAS_VALUE, and also says that a rollback has
+ * deleted the key although its site has a value for it. An absent key has no revision, so nothing
+ * else would show which version has deleted it. */
 #include "secret_record.h"
 
 #define STANDS "stands"
@@ -125,9 +129,9 @@ static struct past_value past_of(const struct tree_entry *e)
                      : (struct past_value){.state = PAST_ABSENT};
 }
 
-/* Keeps the replaced secret. If it is a put which the hosts have not used, it keeps the last
- * version's value instead. It adds an entry even if no value is known, or a rollback would take
- * the unwanted put from the store's history. */
+/* Keeps the replaced secret. If the secret is a put and the hosts have not used it, it keeps the
+ * last version's value instead. It adds an entry even if this value is unknown. Without an entry, a
+ * rollback would take the unused put from the store's history. */
 static void note_secret(struct changeset *c, struct key_change k, const struct tree_entry *recorded)
 {
     const bool is_own =
@@ -148,7 +152,7 @@ static void note_plain(struct changeset *c, struct key_change k, bool is_written
     const struct tree_entry *wanted = tree_find(&c->site.values, k.key);
     const bool has_put = !same_value(k.before, last) && has_run(c->store, k.key, k.before);
     const bool is_changed = is_written || !same_value(last, wanted);
-    /* A rollback may write a put or a deletion, which its files do not show. */
+    /* A rollback may restore a put or a deletion, so the written value may differ from its site. */
     const bool is_hidden = is_written && !same_value(k.after, wanted);
     const struct past_value past = past_of(has_put ? k.before : last);
 

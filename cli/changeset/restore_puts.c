@@ -1,14 +1,16 @@
-/* A rollback undoes the writes of the undone versions. Each such key gets its value from the end of
- * the target: the target's own value, or a put standing in its place (replaced.c). A key stays if
- * somebody has put it since a version last wrote it, and so do all other keys. */
+/* A rollback undoes the writes of the undone versions. Each key written by them gets its value from
+ * just before the first undone version. This is the target's own value, or an overriding put
+ * (replaced.c). If somebody has put a key since a version last wrote it, the key stays as it is. So
+ * do all keys untouched by the undone versions. */
 #include "secret_record.h"
 #include "site_derived.h"
 
 /* ---- the values at the end of the target ---- */
 
 /* Returns whether a rollback may restore a kept put of this key. The store may have forged the
- * entry, so it must be a key that any put could set: neither derived, nor signed, nor a supplied
- * secret. The new site must also have the target's value for it. */
+ * entry, so it counts only if an ordinary put could set the key too. This excludes derived keys,
+ * signed keys and secrets from --secrets. The new site must also have the same value for the key as
+ * the target. */
 static bool may_return(const struct changeset *c, struct bytes key)
 {
     const bool is_recorded = tree_find(&c->back.secrets, key) != NULL ||
@@ -32,7 +34,7 @@ static bool has_put_of_target(
     return may_return(c, key) && replaced_source(c, key) == v;
 }
 
-/* The number of the newest undone version with a put for this rollback; or 0. */
+/* Returns the number of the newest undone version with a put to restore, or 0. */
 static int64_t newest_source(const struct changeset *c)
 {
     for_each_undone(v, c)
@@ -48,9 +50,10 @@ static int64_t newest_source(const struct changeset *c)
     return 0;
 }
 
-/* Asks for the files of the undone versions before the newest kept put. A version keeps no entry
- * when it replaces the site's own value, so only its files show that it has written the key
- * first (drop_later_puts). */
+/* Asks for the files of the undone versions that are older than the newest version with a put to
+ * restore. drop_later_puts must know whether any of them has changed the key before the put was
+ * made. Only their files show this, since a version keeps no entry when it replaces the site's own
+ * value. */
 void puts_need(struct changeset *c)
 {
     int64_t newest;
@@ -83,8 +86,8 @@ static void restore_put(struct changeset *c, const struct version_record *v, str
     }
 }
 
-/* Drops the puts of each key changed by the version v. A later version has kept these puts, so
- * they came after v, and the target never had them. */
+/* Drops the puts of each key whose value in the version v differs from the target's. The puts found
+ * so far were kept by later versions, so they were made after v, and the target never had them. */
 static void drop_later_puts(struct changeset *c, const struct version_record *v)
 {
     const struct tree *target = &way_back_target(c)->values;
@@ -125,8 +128,9 @@ int puts_restore(struct changeset *c)
 
 /* ---- which keys get it ---- */
 
-/* Returns whether the key is still as the undone versions have left it, so the rollback may
- * write it. A version also counts as the writer of a put after copying it into the site. */
+/* Returns whether the key is still as the undone versions have left it, so that the rollback may
+ * write it. If the user has copied the value of a put into the site, the version with this value
+ * counts as the key's writer, although it has not had to write the key. */
 static bool is_left_by_undone(const struct changeset *c, struct key_change k)
 {
     const struct tree_entry *last = tree_find(&c->store->last.values, k.key);
@@ -142,8 +146,8 @@ static bool is_left_by_undone(const struct changeset *c, struct key_change k)
     if (same_value(k.after, last)) {
         return is_kept && writer == NULL;
     }
-    /* An older version may have kept no entry for a key that existed before the site named it.
-     * So delete a key only if some version has written or kept it. */
+    /* The key may have existed before the site named it, and an earlier release keeps no entry for
+     * such a key. So delete a key only if some version has written it or has an entry for it. */
     return k.after != NULL || writer != NULL || is_kept;
 }
 
@@ -174,7 +178,8 @@ void puts_judge(const struct changeset *c, struct states *s)
         return;
     }
     if (same_value(s->k.before, had)) {
-        s->is_untouched = s->is_conflict = false; /* the put stays, and is named like any other */
+        /* The store has this put already, so it stays, and is reported like any other put. */
+        s->is_untouched = s->is_conflict = false;
     } else if (s->is_untouched || s->is_conflict) {
         s->k.after = had;
     }

@@ -1,14 +1,15 @@
-/* A rollback gives each secret its value from before the first undone write (replaced.c).
- * If the writing version has kept nothing, the secret comes from the history of the store. After a
- * compaction, the rollback then stops here.
+/* A rollback gives each secret its value from before the first undone write (replaced.c). If the
+ * writing version has not kept this value, it comes from the history of the store. If a compaction
+ * has dropped it there, the rollback fails.
  *
- * A secret stays if somebody has put it since a version last wrote it. An added secret also stays
- * if no service of the target may read it, so that it is not lost. */
+ * A secret stays if somebody has put it since a version last wrote it. A secret that the undone
+ * versions have added also stays if no service of the target may read it. It does no harm then, and
+ * the store may have the only copy. */
 #include "secret_digest.h"
 #include "stages.h"
 
-/* Returns whether a service of the target may read this key. A host reads the layers of all its
- * groups, so the layer of the key does not matter. */
+/* Returns whether a service of the target may read this key. A host reads the values of all its
+ * groups, so a service of any group counts, even if the key belongs to another group. */
 static bool target_may_read(const struct changeset *c, struct bytes key)
 {
     const struct site *site = way_back_target(c);
@@ -31,8 +32,8 @@ static bool covers(const json_t *scopes, struct bytes key)
     return false;
 }
 
-/* Returns whether a service that a later version has changed may read this secret. A merge keeps
- * these later changes, so it must not delete the secret. */
+/* Returns whether a service that a later version has changed may read this secret. A rollback with
+ * --only keeps these later changes, so it must not delete the secret. */
 static bool later_version_may_read(const struct changeset *c, struct bytes key)
 {
     const struct site *now = &c->store->last;
@@ -55,8 +56,9 @@ static bool later_version_may_read(const struct changeset *c, struct bytes key)
     return false;
 }
 
-/* Returns whether the secret in the store comes from the undone versions, and not from a put. If
- * a version has only adopted a put, the answer is yes if a kept entry has the earlier value. */
+/* Returns whether the undone versions, and not a put, gave the secret its present value. A version
+ * may have recorded a value that a put had already written. This counts too, if an undone version
+ * has saved the earlier value (replaced.c). */
 static bool is_of_versions(const struct changeset *c, struct bytes key)
 {
     const struct tree_entry *now = snapshot_value(c->store, key);
@@ -90,9 +92,9 @@ static bool is_restored(const struct changeset *c, struct bytes key)
     return is_of_versions(c, key) || (c->signing.is_on && site_signs_key(&c->store->last, key));
 }
 
-/* Fills `ret` with the revisions at which the store's history may have the target's secret; 0
- * means none. The revision just before the next version comes first, since it also has any
- * renewal of the secret. */
+/* Fills `ret` with the revisions at which the store's history may have the target's secret; 0 means
+ * none. The revision just before the next version comes first, since a put may have renewed the
+ * secret while the target was live. */
 static void list_revisions(const struct changeset *c, struct bytes key, int64_t ret[2])
 {
     const struct tree_entry *recorded = tree_find(&c->back.secrets, key);
@@ -210,7 +212,7 @@ static int refuse_lost(struct changeset *c, struct texts lost)
         c->back.target->number, names, command);
 }
 
-/* A merge leaves the secrets of all other versions as they are. */
+/* A rollback with --only leaves a secret alone unless the undone version has changed it. */
 static void keep_other_secrets(struct changeset *c, const struct tree *secrets)
 {
     for (const struct tree_entry *e = secrets->entries; e < secrets->entries + secrets->n; e++) {

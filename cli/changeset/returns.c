@@ -30,7 +30,8 @@ static void count_whole(struct four_entries e, struct undone *undone)
     }
 }
 
-/* An absent file has no lines. Inferred keys follow from other lines, so they do not count. */
+/* Returns the lines to compare, which are none for an absent file. The inferred keys of a service
+ * are left out, since they only follow from other lines. */
 static struct bytes lines_of(const struct tree_entry *e, struct strbuf *memory)
 {
     if (e != NULL) {

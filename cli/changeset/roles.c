@@ -135,9 +135,10 @@ void changeset_need_roles(const struct changeset *c, struct needs *ret)
     }
 }
 
-/* Returns the keys whose permissions this apply changes. It leaves out a key such as "/web" if
- * the user may read only "/web/", as most deployers may. The site has no value there, or the
- * user could not apply it, so that permission can wait for root. */
+/* Returns the keys whose permissions this apply changes. Most deployers may read a prefix such as
+ * "/web/", but not the key "/web" itself, so this key is left out for them. This does no harm: if
+ * the site had a value for "/web", this user could not apply it. Root's next apply changes the
+ * permission. */
 static struct texts list_used_keys(const struct changeset *c, json_t *keys, struct arena *memory)
 {
     struct texts used = {0};
@@ -192,9 +193,9 @@ static bool shows_new_secret(const struct changeset *c, const char *group, const
     return false;
 }
 
-/* Finds the revocations that must precede a new secret. The prefix "/a/" goes together with the
- * key "/a". With only the prefix left, a host would take the key for missing, and might render
- * without it. */
+/* Finds the revocations that must precede a new secret. If the key "/a" is revoked early, the
+ * prefix "/a/" is too. With only the prefix left, a host would treat the key as missing, and might
+ * render its files without it. */
 static void find_leaks(const struct changeset *c, struct role_change *change, struct arena *memory)
 {
     for (size_t i = 0; i < change->revocations.n; i++) {

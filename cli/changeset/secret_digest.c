@@ -1,5 +1,6 @@
-/* PBKDF2 (RFC 8018) makes guesses dearer for a reader of the versions. Only root and deployers are
- * such readers. An apply pays for the changed secrets alone. */
+/* A reader of the versions could try to guess a secret from its digest, and PBKDF2 (RFC 8018) makes
+ * each guess slower. Only root and deployers may read the versions. The cost for an apply is small,
+ * since it hashes only the changed secrets. */
 #include "secret_digest.h"
 
 #include <openssl/evp.h>

@@ -63,7 +63,8 @@ void secret_record_need(struct changeset *c, const struct tree_entry *recorded)
     }
 }
 
-/* Returns whether the last version got this value. Without a digest, only the history knows. */
+/* Returns whether the secret had this value in the last version. If the record has no digest, the
+ * value comes from the store's history. */
 static bool is_recorded(struct changeset *c, const struct tree_entry *recorded, struct bytes value)
 {
     struct past_value past;
@@ -90,8 +91,8 @@ static void adopt_secret(struct changeset *c, struct key_change k)
     note_value(c, VALUE_SECRET_ADOPTED, k);
 }
 
-/* Returns the target's entry for a secret if the rollback restores a later renewal of it, and
- * else NULL. */
+/* A put may have renewed a secret while the target was live. If the rollback restores this renewed
+ * value, this returns the target's entry for the secret, and otherwise NULL. */
 static const struct tree_entry *find_renewed(const struct changeset *c, struct key_change k)
 {
     const struct tree_entry *of_target = tree_find(&c->back.secrets, k.key);

@@ -1,8 +1,10 @@
-/* Secrets live on beside the site. Before the values are compared, this file decides which secrets
- * the apply leaves alone: they hide their defaults, keep their shapes, and need no permission.
+/* Secrets are not among the site's files, so they last from one version to the next. Before the
+ * values are compared, this file decides which secrets the apply leaves alone. These secrets still
+ * override their defaults and keep their types, and the user needs no permission for them.
  *
- * A secret stays unless the apply supplies it, supplies the list around it, prunes it, or reverts
- * the version which has added it. A placeholder goes too (placeholders.c). */
+ * A secret stays unless the apply supplies it, supplies the list around it, prunes it, or rolls
+ * back the version that has added it. A placeholder that has left the site is deleted too
+ * (placeholders.c). */
 #include "shape.h"
 #include "stages.h"
 
@@ -80,9 +82,9 @@ static bool prunes_secrets(const struct changeset *c)
     return c->options->secrets_path != NULL && c->options->prunes;
 }
 
-/* Returns whether the site gives the list around this key as a whole: with secrets of its own,
- * or empty. Only then is a missing secret dropped. An export has the list without its secrets,
- * and must not delete them. */
+/* Returns whether the site has the complete list around this key, because the list contains secrets
+ * or is empty. Only then is a secret deleted if the list lacks it. An exported site has the list
+ * without its secrets, and applying it must not delete them. */
 static bool has_list_with_secrets(const struct changeset *c, struct bytes key)
 {
     const struct bytes list = shapes_list_around(&c->site.shapes, key);
@@ -136,9 +138,9 @@ static enum fate fate_of(const struct changeset *c, const struct secret *s)
     return is_given(s->wanted) ? FATE_COMPARED : FATE_FOREIGN;
 }
 
-/* Like fate_of, for a signed secret. The store is not trusted, so it can neither end a signed
- * secret, nor hide a default behind a put. If a secret stays without a signature, the apply
- * fails later. */
+/* Like fate_of, for a signed secret. The store is not trusted here. So a signed secret stays even
+ * if the store says that it is gone, and a put cannot override a default. If a secret stays without
+ * a signature, the apply fails later (signing.c). */
 static enum fate signed_fate_of(const struct changeset *c, const struct secret *s)
 {
     const bool is_sealed = tree_find(&c->signing.sealed.secrets.values, s->key) != NULL;
@@ -244,8 +246,9 @@ static void decide_fates(struct changeset *c, struct tree *ret_secrets)
 
 /* ---- shapes ---- */
 
-/* Returns whether the rollback takes the shapes of secrets from its target. A record without a
- * release has no shapes, and a rollback to it must not turn the boolean false into a text. */
+/* Returns whether the rollback takes the types (shapes) of secrets from its target. A record
+ * without the field `release` has no shapes. A rollback to such a version keeps the present shapes,
+ * or it would turn the boolean false into a string. */
 static bool restores_shapes(const struct changeset *c)
 {
     if (!c->policy.goes_back || c->options->keeps_secrets) {
@@ -301,9 +304,9 @@ static void find_shapes(struct changeset *c, struct tree *ret)
     c->secrets.needs_record = !bytes_eq(c->record.secret_shapes, c->store->head->secret_shapes);
 }
 
-/* Demands --secrets if no present signer has signed the current secrets. Without a base, only
- * the store says whether the site has secrets. It could deny them, and the hosts would get their
- * defaults. */
+/* Demands --secrets if no present signer has signed the current secrets. Without a signed earlier
+ * version, only the store says whether the site has secrets. A hostile store could claim that there
+ * are none, and the hosts would then get the defaults. */
 static int check_signed_secrets(struct changeset *c)
 {
     const bool lacks_base = c->signing.is_on && c->signing.base == NULL;

@@ -1,9 +1,9 @@
 /* Signers change only on purpose. The hosts decide which keys count, so these rules guard against
  * mistakes, and not against a hostile store:
  *
- *     an old checkout   changes no signer
- *     a removed key     returns by --restore-signer, by a person's yes, or when all keys are lost
- *     a terminal        is asked about each key that comes or goes */
+ * - An old checkout cannot change the signers.
+ * - A removed key returns only with --restore-signer, with a person's yes, or if all keys are lost.
+ * - A person at a terminal is asked about each added or removed key. */
 
 #include "shell_word.h"
 #include "stages.h"
@@ -151,8 +151,9 @@ static int check_removed_keys(struct changeset *c, const struct pin *now)
         strbuf_cstr(&names), word);
 }
 
-/* Finds the keys that may sign this version: the directory's keys, as far as the hosts know
- * them. After a restore, the hosts may know more than the history does, so any key is allowed. */
+/* Finds the keys that may sign this version: the keys in the directory, as far as the hosts know
+ * them. After a restore of the store, the hosts may know signers that the store has lost, so any
+ * key in the directory is allowed. */
 static int choose_keys(struct changeset *c, const struct pin *now)
 {
     const bool replaces_keys = c->options->overwrites || asks_no_host(c->options);

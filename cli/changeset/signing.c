@@ -45,9 +45,9 @@ static void derive(struct changeset *c)
 
 /* ---- lists ---- */
 
-/* Returns whether the group exists. A deployer cannot make a group, so a secret must not add a
- * group. A group of the verified version counts too, or the store could drop a signed secret by
- * hiding its group. */
+/* Returns whether the group exists. A deployer cannot create a group, so a secret for an unknown
+ * group must not add this group to the site. A group of the verified version counts too. Otherwise
+ * a hostile store could drop a signed secret by hiding its group. */
 static bool is_known_group(const struct changeset *c, const char *name)
 {
     const struct site *base = c->signing.verified;
@@ -163,9 +163,9 @@ static bool has_unverified_parts(const struct changeset *c)
     return s->verified != NULL || s->pinned.keys.n > 0;
 }
 
-/* Chooses the secret prefixes that hide values in the signer's diff. The store could forge a
- * value and mark it as secret. So its marks hide nothing from a person at the terminal, and
- * count only in output that may reach a log. */
+/* Chooses the secret prefixes whose values are masked in the signer's diff. A hostile store could
+ * forge a value, and mark it as secret so that the signer cannot see it. So the store's prefixes
+ * mask nothing for a person at the terminal. They count only in output that may reach a log. */
 static void choose_marks(struct changeset *c, struct strbuf *ret)
 {
     const struct site *site = c->signing.verified != NULL ? c->signing.verified : &c->site;

@@ -60,7 +60,8 @@ static inline const struct site *way_back_target(const struct changeset *c)
 
 /* Returns whether --only keeps any later version. */
 bool way_back_is_partial(const struct changeset *c);
-/* Returns the writer of this value of the store. Returns NULL for a put, or if `now` is NULL. */
+/* Returns the version that has written this value of the store. Returns NULL for a put, or if `now`
+ * is NULL. */
 const struct version_record *way_back_writer(
     const struct changeset *c, const struct tree_entry *now);
 bool way_back_undoes(const struct changeset *c, const struct version_record *v);
@@ -99,16 +100,17 @@ int trust_begin(struct changeset *c);
 void trust_need(struct changeset *c);
 /* Finds the signed version from which the new version may take parts over. */
 int trust_find_base(struct changeset *c);
-/* Returns whether a value from the store may be the secret of the target. */
+/* Returns whether a rollback may restore this value of a secret. For a signed secret, the value
+ * must match its signed digest. */
 bool trust_accepts_restored(const struct changeset *c, struct bytes key, struct bytes value);
-/* A rollback keeps `present_secrets`, and all secrets with --keep-secrets, as the current version
- * has signed them. */
+/* A rollback leaves `present_secrets` alone, and with --keep-secrets all secrets. This takes their
+ * signed digests from the current version, and not from the target. */
 void trust_current_secrets(struct changeset *c);
 
 /* ---- signers.c ---- */
 
 void signers_need(struct changeset *c);
-/* Refuses a change of signers by mistake, and fills `usable`. */
+/* Rejects a change of signers if it looks like a mistake, and fills `usable`. */
 int signers_check(struct changeset *c);
 /* After signing_review: fills `objection` and `questions`. */
 void signers_list_questions(struct changeset *c);
@@ -125,10 +127,12 @@ void replaced_note(struct changeset *c, const struct states *s, bool is_written)
 const struct version_record *replaced_first_writer(const struct changeset *c, struct bytes key);
 /* Returns whether the last undone write of this key has deleted a value of the site. */
 bool replaced_is_deleted(const struct changeset *c, struct bytes key);
-/* Returns the undone version that has kept the key's value from the end of the target, or NULL. */
+/* Returns the undone version that has kept the key's value from just before the first undone
+ * version, or NULL. */
 const struct version_record *replaced_source(const struct changeset *c, struct bytes key);
-/* Returns the value of the key at the end of the target. PAST_UNREAD means that no version has
- * kept it. PAST_GONE means that only the store's history may have the target's secret. */
+/* Returns the key's value from just before the first undone version. PAST_UNREAD means that no
+ * version has kept it. PAST_GONE means that only the store's history may have the target's
+ * secret. */
 struct past_value replaced_find(const struct changeset *c, struct bytes key);
 
 /* ---- restore_puts.c ---- */
@@ -174,9 +178,9 @@ int stale_checkout_find(struct changeset *c);
 void placeholders_find_hidden(struct changeset *c);
 /* Adds a stop if this write puts a value of the site in the place of a supplied secret. */
 void placeholders_check_write(struct changeset *c, struct key_change k);
-/* Returns whether this key has left the site's files and hides a supplied secret, so that it
- * must be deleted. Any other secret stays when it leaves them, since an export of the site has
- * no secrets. */
+/* Returns whether the user has removed this key from the site's files, and its stored value would
+ * still override a supplied secret. The key must then be deleted. Any other secret stays in the
+ * store when it leaves the files, since an exported site has no secrets. */
 bool placeholder_has_left(const struct changeset *c, struct bytes key);
 
 /* ---- given_up_files.c ---- */

@@ -1,5 +1,6 @@
-/* A yes at a terminal has the effect of the flag, but only for the shown causes. A leak of a
- * secret has no question: one line in the site prevents it, and nothing can undo it. */
+/* A yes at a terminal has the effect of a flag such as --overwrite, but only for the shown causes.
+ * The user cannot say yes to a leak of a secret, since one line in the site prevents the leak, and
+ * nothing can undo it. */
 #include "stages.h"
 
 const char *const stop_kind_names[STOP_KINDS] = {"public secret", "secret in unit", "placeholder",
@@ -20,8 +21,8 @@ void stops_add_hazard(struct changeset *c, const struct hazard *h, const char *h
         [HAZARD_LOST_EDIT] = STOP_LOST_EDIT};
     _cleanup_free_ char *harm = hazard_describe(h);
     _cleanup_free_ char *cause = xasprintf("%s (on %s)", harm, hosts);
-    /* An unchanged site is stored already, and a further try only lets a host catch up. So a
-     * leak counts as old then, and stops nothing. */
+    /* An unchanged site is stored already, and applying it again only lets a host catch up. So a
+     * leak counts as a fault of the live version then, and only gives a warning. */
     const bool is_stored = !c->differs && h->kind != HAZARD_LOST_EDIT;
 
     stops_add(

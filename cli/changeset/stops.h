@@ -1,8 +1,9 @@
 /* An apply stops where it would lose work, undo somebody's change or reveal a secret. For example,
  * Bob has not pulled Ann's fix, so his apply would take it off the hosts.
  *
- * No decision refuses such an apply by itself. Each adds its cause to a list, and so do the hosts'
- * answers to the plan. The user then gets all causes in one run, and stop_effect judges each. */
+ * No stage fails the apply by itself. Each adds its cause to a list, and so do the hosts' answers
+ * to the plan. The user then gets all causes in one run, and stop_effect decides the effect of
+ * each. */
 #ifndef DECREE_CLI_STOPS_H
 #define DECREE_CLI_STOPS_H
 
@@ -35,7 +36,7 @@ struct stop {
 };
 
 enum stop_effect {
-    EFFECT_NONE,  /* a flag has chosen this */
+    EFFECT_NONE,  /* the user has allowed it with a flag */
     EFFECT_NAMED, /* the command names it, and goes on */
     EFFECT_ASKS,
     EFFECT_STOPS,
@@ -46,15 +47,16 @@ void stops_add(struct changeset *c, struct stop s);
 /* Adds a hazard reported by hosts. `hosts` has their names, for the message. */
 void stops_add_hazard(struct changeset *c, const struct hazard *h, const char *hosts);
 
-/* Returns the effect of this cause. --overwrite lifts a stale checkout and an old secret. An old
- * fault, a cause allowed by site.conf, and any cause in a rollback are only named. A cause with
- * a question is asked about if a person is there and the command writes. All else stops the
- * apply. */
+/* Returns the effect of this cause. --overwrite allows a stale checkout and an old secret. The
+ * command only warns if the live version has the fault too, if site.conf allows it, or if this is a
+ * rollback. If the cause has a question, a person at the terminal is asked, unless this is a dry
+ * run. All other causes stop the apply. */
 enum stop_effect stop_effect(const struct changeset *c, const struct stop *s);
 /* Returns the question at a terminal, without its question mark, or NULL if no yes lifts such a
  * stop. */
 const char *stop_question(enum stop_kind kind);
-/* Returns the further keys that the flag which lifts this kind of stop would replace or delete. */
+/* The flag that overrides this kind of stop has other effects too. Returns the further keys that it
+ * would replace or delete. */
 struct texts stop_side_effects(const struct changeset *c, enum stop_kind kind, struct arena *a);
 
 #endif

@@ -14,8 +14,9 @@ static int check_faults(struct changeset *c, const char *remedy)
 
 /* ---- an apply ---- */
 
-/* Older commands name a kept service only in the stored diff of the version. Returns the key of
- * this diff if such a command has written the current version, and else NULL. */
+/* A kept service has left the directory, but still runs on the hosts. A command of an earlier
+ * release names it only in the version's stored diff. Returns the key of this diff if such a
+ * command has written the current version, and else NULL. */
 static char *key_of_old_diff(const struct changeset *c)
 {
     const struct version_record *head = c->store->head;

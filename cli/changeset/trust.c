@@ -1,15 +1,17 @@
 /* A new version takes over parts of an earlier version: secrets, and services that have left the
- * directory. The store may have forged that version, and the signature would then make the forgery
- * valid. So these parts come only from the *base*, whose signature the command has checked:
+ * directory. The store may have forged the earlier version, and the new signature would then make
+ * the forgery valid. So these parts come only from the *base*, a version whose signature the
+ * command has checked:
  *
- *     an apply   the newest version that the directory's signers have signed
- *     a rollback   its target. Without a directory, the hosts must judge its key, which is in
- * `from`
- *     a merge, or version 0   each version that it reads. All must be of present signers
+ * - In an apply, the base is the newest version that the directory's signers have signed.
+ * - In a rollback, it is the target. There is no directory with signers, so the new statement
+ *   names the target's signing key in `from`, and the hosts check this key against their pins.
+ * - A rollback with --only, or to version 0, checks each version that it reads. Present signers
+ *   must have signed all of them.
  *
- * A former signer and the store can forge a target together. So a person reads its whole difference
- * from the newest version of a present signer, and the hosts judge the key of that version.
- */
+ * A former signer and a hostile store could forge a target together. So if a former signer has
+ * signed the target, a person must read its whole difference from the newest version of a present
+ * signer. `from` then names the key of this newer version. */
 
 #include "quantity.h"
 #include "site_pack.h"
@@ -66,9 +68,10 @@ static struct sealed read_sealed(const struct changeset *c, const struct site *v
     return sealed_read(version, new_salt(c, BYTES_LITERAL(SITE_SEALED_FILE)));
 }
 
-/* Returns the secrets of this version that the new version may keep. These include the site's
- * own values under a secret prefix, since they stay when they leave the directory. Only the
- * prefixes of the two sites count, and not the prefixes in the store. */
+/* Returns the secrets of this version that the new version may keep. These include the site's own
+ * values under a secret prefix, since they stay in the store when they leave the directory. Only
+ * the secret prefixes of this version and of the new site count, since the store could forge its
+ * own. */
 static struct sealed secrets_of(const struct changeset *c, const struct site *version)
 {
     struct sealed sealed = read_sealed(c, version);
@@ -221,8 +224,9 @@ static void add_last_as_source(struct changeset *c)
     add_source(c, c->store->head, &head);
 }
 
-/* A rollback changes no signer, so its diff must not show the earlier keys.
- * But the file of a forged version must not get a signature. */
+/* A rollback must not change the signers, so it keeps the present signers file in place of the
+ * target's. In a signed site, it takes this file from the verified version, since the last version
+ * may be forged. If no version is verified, the target's file stays. */
 static void keep_signers_file(struct changeset *c)
 {
     const struct signing *s = &c->signing;
@@ -315,8 +319,8 @@ static int check_target(struct changeset *c, const struct statement *target)
     return trust_accepts(*t, target) ? 0 : take_former_version(c, target);
 }
 
-/* Adds these signers to the keys that may sign the rollback. They may rest on the store's word,
- * since the hosts judge the key themselves. */
+/* Adds these signers to the keys that may sign the rollback. The list may come from the store
+ * unchecked, since the hosts check the signing key against their pins anyway. */
 static void allow_keys(struct changeset *c, struct pairs signers)
 {
     for (size_t i = 0; i < signers.keys.n; i++) {
@@ -402,7 +406,8 @@ static void sealed_history_deinit(struct sealed_history *h)
     sealed_deinit(&h->now);
 }
 
-/* No signature covers the records, so only the digests tell which signed secrets have changed. */
+/* The records of versions are not signed. So for signed secrets, only the signed digests can tell
+ * which of them the undone version has changed. */
 static int find_changed_secrets(struct changeset *c, const struct sealed_history *h)
 {
     struct tree *all = &c->back.changed_secrets;

@@ -1,14 +1,14 @@
 /* Compares three states of each key: in the last version, in the store, and in the new version.
  *
- *     the store is as the last version has left it    the new version counts
- *     else, the new version has a new value           a conflict: nothing is written
- *     else                                            the store counts
+ *     if nobody has changed the key since the last version   the new version's value is written
+ *     else, if the new version changes the key too           it is a conflict: the apply fails
+ *     else                                                   the store's value stays
  *
- * With --overwrite the new version counts, but for a renewed secret. A key of neither version is
- * never touched, and a key with a lease is never deleted. Versions hold no value from --secrets,
- * only its revision and its digest. Derived keys belong to the command, so the new version always
- * counts for them. So it does for signed keys, since no pinned host has taken a put. A rollback has
- * a rule of its own (restore_puts.c). */
+ * With --overwrite the new version wins, except over a secret that a put has renewed. It always
+ * wins for derived keys, which belong to the command, and for signed keys, since pinned hosts
+ * ignore their puts. A key that neither version has is never touched, and a key with a lease is
+ * never deleted. A version holds only the revision and the digest of a value from --secrets. A
+ * rollback has its own rule (restore_puts.c). */
 
 #include "quantity.h"
 #include "secret_record.h"
@@ -30,8 +30,8 @@ static void add_write(struct changeset *c, struct key_change k)
 }
 
 /* Returns whether the hosts ignore puts of this key, so that the new version may overwrite them.
- * The last version counts even if its signer leaves now. If the store has forged the version,
- * the directory only wins more often. */
+ * The last version counts here even if it is not trusted, as when this apply removes its signer.
+ * This is safe: a forged version could only make the new version overwrite more puts. */
 static bool was_signed(const struct changeset *c, struct bytes key)
 {
     if (c->signing.is_on && c->store->is_signed && site_signs_key(&c->store->last, key)) {
@@ -83,8 +83,8 @@ static bool decide(struct changeset *c, struct states s)
     return false;
 }
 
-/* Notes a change in the list of a group's hosts. The list rests on the store's word, so a signer
- * sees each difference from the last signed list. */
+/* Notes a change in the list of a group's hosts. The list comes from the store, which could forge
+ * it, so a signer sees each difference from the last signed list. */
 static void compare_roster(struct changeset *c, struct key_change k)
 {
     const struct site *trusted =
@@ -217,7 +217,7 @@ static int check_size(struct changeset *c)
 {
     const size_t bytes = values_count_bytes(c);
 
-    /* Etcd_limits.c checks the lower limits of etcd. */
+    /* The limits of etcd are lower, and etcd_limits.c checks them. */
     if (bytes <= VALUES_TXN_BYTES_MAX || c->store->is_on_etcd) {
         return 0;
     }

@@ -10,11 +10,11 @@
 /* clang-format off */
 #define POLICY_RULES(X)                                                                            \
     /*                    apply  plan  rollback  forced  only  restart */                          \
-    /* The site comes from a directory, whose commit counts. Only such a site changes signers. */  \
+    /* The site comes from the user's directory and git commit. Only then can signers change. */   \
     X(reads_directory,  1,     1,    0,        0,      0,    0)                                    \
-    /* The site is a kept version. Its secrets and files return, and later additions go. */        \
+    /* The site is an earlier version. Its secrets and files return, and later additions go. */    \
     X(goes_back,        0,     0,    1,        1,      1,    0)                                    \
-    /* It undoes a single version, so its site is a merge, and has never run. */                   \
+    /* It undoes a single version, so its site is a new mix of versions that has never run. */     \
     X(merges,           0,     0,    0,        0,      1,    0)                                    \
     X(writes,           1,     0,    1,        1,      1,    0)                                    \
     /* Hosts take the change before it is written: first canaries, and then waves. */              \
@@ -24,7 +24,7 @@
     X(has_bakes,        1,     1,    0,        0,      0,    1)                                    \
     /* If it changes sshd or a firewall, the command tests that it can still log in. */            \
     X(tests_login,      1,     0,    0,        0,      1,    0)                                    \
-    /* A host refuses the change only if it gets worse, and broken hosts stop nothing. */          \
+    /* A host refuses the change only if it makes the host worse. Broken hosts stop nothing. */    \
     X(is_lenient,       0,     0,    1,        1,      0,    0)                                    \
     /* Only a host's own check or reload can refuse the change. */                                 \
     X(is_forced,        0,     0,    0,        1,      0,    0)                                    \
@@ -35,7 +35,7 @@
     X(awaits_upgrades,  1,     1,    0,        0,      0,    0)                                    \
     /* It ends a running apply in place of waiting for it. */                                      \
     X(overtakes,        0,     0,    1,        1,      1,    0)                                    \
-    /* A script may answer its failure with a rollback, which must then change nothing. */         \
+    /* Its failure is recorded, so that a script's rollback after it changes nothing. */           \
     X(notes_failure,    1,     0,    0,        0,      0,    0)                                    \
     /* Services that have refused an earlier version try it again. */                              \
     X(retries_services, 1,     1,    0,        0,      0,    0)

@@ -1,5 +1,6 @@
-/* The questions to a snapshot. A question about a key that was never read is a bug of the stage
- * that should have named the need, so it fails an assertion, and never passes for "absent". */
+/* Looks things up in a snapshot. If a stage looks up a key without having asked for it to be read,
+ * this is a bug. The lookup then fails an assertion, so that an unread key is never mistaken for an
+ * absent key. */
 #include "snapshot.h"
 
 #include <inttypes.h>

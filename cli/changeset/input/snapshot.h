@@ -21,7 +21,8 @@ struct permission {
 
 struct group_state {
     const char *name;
-    bool is_listed; /* the user sees it. Only root sees a group without hosts and services */
+    /* The user can see the group. Only root sees a group without hosts and services. */
+    bool is_listed;
     bool has_hosts;
     json_t *current;    /* owned: its SITE_CURRENT; NULL if the current version lacks the group */
     int64_t changed_at; /* the revision of its last version */
@@ -52,7 +53,8 @@ struct kept_version {
     bool knows[VERSION_FACTS];
     struct tree files;
     struct err problem; /* why the files cannot be read */
-    /* Its replaced values, sorted; a value is empty if no member has decrypted it. */
+    /* The values replaced by the version (replaced.c), sorted. A value is empty if no member has
+     * decrypted it. */
     struct tree replaced;
     bool is_newer_than_checkout;
     bool is_missing_from_checkout;
@@ -67,7 +69,7 @@ struct snapshot_keys {
     struct tree permissions;  /* is_skipped: the user may not read the key */
 };
 
-/* The facts about hosts behind the store, or ahead of it. */
+/* The facts about hosts with an older or a newer site than the store. */
 struct snapshot_reach {
     struct texts failed;       /* these hosts still have the files of an earlier version */
     struct texts unpinned;     /* these hosts have new groups waiting for `decree pin` */
@@ -159,9 +161,9 @@ int snapshot_load_site(const struct snapshot *s, const struct version_record *re
 void snapshot_take_site_keys(struct snapshot *s, const struct tree *keys);
 /* Adds the keys to read for `group_values` to *ret, and sorts it. */
 void snapshot_choose_group_keys(const struct snapshot *s, struct tree *ret);
-/* Completes the groups, and settles the outcome of the current version. Call it once
- * `group_values` and `fleet` are complete. `roles` lists the groups with a role, or is NULL if
- * the user may not list them. */
+/* Completes the groups, and finds the outcome of the current version from the hosts' records. Call
+ * it once `group_values` and `fleet` are complete. `roles` lists the groups with a role, or is NULL
+ * if the user may not list them. */
 void snapshot_take_groups(struct snapshot *s, const struct texts *roles);
 /* Adds the value of a key at a revision. The caller sorts `keys.past` afterwards. */
 void snapshot_add_past_value(

@@ -170,9 +170,9 @@ static void settle_head(struct snapshot *s)
     all[0].outcome = outcome_settle(&tally, noted);
 }
 
-/* A pinned host ignores a further group until `decree pin`, so the apply must not wait for it in
- * the new group. This compares the groups itself, since the host may not have reported the new
- * group yet. */
+/* If a pinned host is added to a group, it ignores this group until `decree pin`, so the apply must
+ * not wait for the host there. The host may not have noticed the new group yet, so this compares
+ * the groups in its record with its groups in the store. */
 static void heed_pin(struct snapshot *s, const struct host_head *host)
 {
     const struct membership *h = snapshot_host(s, bytes_str(host->name));
@@ -190,8 +190,9 @@ static void heed_pin(struct snapshot *s, const struct host_head *host)
 
 /* ---- a store that has gone back ---- */
 
-/* Reads the group's serial and the mark of a restore. The mark counts only if no version has
- * touched the group since, because older commands do not delete it. */
+/* Reads the group's serial, and the key SITE_RESTORED, which a restore of the store leaves. This
+ * key counts only if no version has touched the group since, because a command of an earlier
+ * release does not delete it. */
 static void take_marks(struct snapshot *s, struct group_state *g)
 {
     const struct tree_entry *stored = find_key(s, g->name, SITE_SERIAL);
@@ -208,8 +209,9 @@ static void take_marks(struct snapshot *s, struct group_state *g)
     s->is_signed |= find_key(s, g->name, SITE_SIGNED) != NULL;
 }
 
-/* Returns whether the host holds a newer site than the store. Its record counts only if the host
- * has read the last version of one of its groups, since this version may have released it. */
+/* Returns whether the host keeps a newer site than the store has, as after a restore from a backup.
+ * A new version ends this state, and the host's record may not show this yet. So the record counts
+ * only if the host has read the last version of one of its groups. */
 static bool is_ahead(const struct snapshot *s, const struct host_head *host, struct texts groups)
 {
     for (size_t i = 0; i < groups.n && host->held_serial != 0; i++) {

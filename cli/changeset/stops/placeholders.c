@@ -1,6 +1,7 @@
-/* A site often has `password: changeme` among its values, while --secrets has the real password.
- * The value of a group or a host comes before a shared secret, so these hosts would get `changeme`.
- * A default never hides a secret, and so is the right place for a placeholder. */
+/* A site often has a placeholder such as `password: changeme` among its values, while --secrets has
+ * the real password. The value of a group or a host overrides a shared secret, so these hosts would
+ * get `changeme`. A default never overrides a secret, so a placeholder belongs among the
+ * defaults. */
 #include "stages.h"
 
 /* A version records a digest only for a value from --secrets. */
@@ -79,8 +80,8 @@ bool placeholder_has_left(const struct changeset *c, struct bytes key)
     if (!c->policy.reads_directory || site_find_given(&c->site, key) != NULL) {
         return false;
     }
-    /* The key has left the files in an earlier version. If it hid the secret even then, it may
-     * be a real secret of its hosts, and stays. */
+    /* The key has left the site's files in an earlier version. If it overrode a secret even then,
+     * it may be a real secret of its group or host, so it stays. */
     if (recorded != NULL) {
         return recorded->is_skipped && hides_supplied && !hides_stored;
     }

@@ -1,6 +1,6 @@
-/* Finds the live work which a checkout would undo, because it lacks the commits of the newest
- * versions. A merge may have squashed or rebased these commits, so a missing commit alone proves
- * nothing. The lines decide:
+/* Finds the live changes that an apply would undo because its git checkout lacks the commits of the
+ * newest versions. A git merge may have squashed or rebased these commits, so a missing commit
+ * alone proves nothing. The command therefore compares the lines of the files:
  *
  *     version 4   the base: the newest version whose commit the checkout has
  *     version 5   Ann adds "allow office"
@@ -52,7 +52,8 @@ void stale_checkout_need(struct changeset *c)
     }
 }
 
-/* Inferred keys follow from other lines, so they do not count. */
+/* The inferred keys of a service are left out of the comparison, since they only follow from other
+ * lines. */
 static bool keeps_lines(
     const struct tree_entry *base, const struct tree_entry *live, const struct tree_entry *wanted)
 {
