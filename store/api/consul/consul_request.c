@@ -317,16 +317,10 @@ void consul_init(struct consul *c, struct jobs *jobs)
     job_list_init(&c->yielded, jobs, resume);
 }
 
-void consul_listing_deinit(struct consul_listing *l)
-{
-    strbuf_deinit(&l->text);
-    free(l->facts);
-}
-
 void consul_deinit(struct consul *c)
 {
     job_cancel(&c->yielded.job);
-    consul_listing_deinit(&c->listing);
+    consul_tag_cache_deinit(&c->tags);
 }
 
 /* The store answers hundreds of such reads in a turn, and each reply may have megabytes. */

@@ -9,6 +9,7 @@
 #include "consul_json.h"
 #include "consul_keys.h"
 #include "consul_rights.h"
+#include "consul_tags.h"
 #include "job.h"
 #include "store.h"
 
@@ -19,19 +20,6 @@ struct consul_quiet {
 };
 
 enum { CONSUL_QUIET_MAX = 4096 }; /* a lost entry costs a client one reply without a change */
-
-/* The last reply to catalog/services (consul_services.c). */
-struct consul_listing {
-    struct strbuf text; /* between the braces */
-    uint64_t *facts;    /* owned; sorted; a digest for each listed instance */
-    size_t n_facts;
-    size_t n_keys;    /* of nodes and instances */
-    int64_t revision; /* the newest at which the text is known to be right */
-    uint64_t members_hash;
-    uint64_t number; /* grows with each new text */
-};
-
-void consul_listing_deinit(struct consul_listing *l);
 
 /* What all requests of a member share. */
 struct consul {
@@ -45,7 +33,7 @@ struct consul {
     struct consul_quiet quiet[CONSUL_QUIET_MAX];
     uint64_t members_hash; /* as the last view had them; 0 before the first */
     int64_t members_since; /* the first index that surely stands for these members */
-    struct consul_listing listing;
+    struct consul_tag_cache tags;
 };
 
 /* The owner has set the first four members. */

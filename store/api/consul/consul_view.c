@@ -91,7 +91,7 @@ static void add_member(struct consul_request *r, const struct consul_member *m)
     }
 }
 
-uint64_t consul_members_hash(const struct consul_view *v)
+static uint64_t members_hash(const struct consul_view *v)
 {
     _cleanup_strbuf_ struct strbuf text = {0};
 
@@ -113,7 +113,7 @@ int64_t consul_view_index(struct consul_request *r)
     if (v->n_members == 0) {
         return index;
     }
-    hash = consul_members_hash(v);
+    hash = members_hash(v);
     if (hash != c->members_hash) {
         c->members_since = store_header(c->store).revision + (c->members_hash != 0);
         c->members_hash = hash;
@@ -160,7 +160,7 @@ static struct range_request services_of(struct consul_request *r, const struct c
     return consul_below(r, prefix, (struct bytes){0});
 }
 
-void consul_view_scan(struct consul_request *r)
+static void scan_catalog(struct consul_request *r)
 {
     const struct consul_view *v = r->state;
 
@@ -174,7 +174,7 @@ static void on_members(struct consul_request *r)
     struct consul_view *v = r->state;
 
     v->members = consul_members(r, &v->n_members);
-    (v->before_scan != NULL ? v->before_scan : consul_view_scan)(r);
+    (v->scan != NULL ? v->scan : scan_catalog)(r);
 }
 
 static void view_deinit(void *state)
@@ -201,6 +201,6 @@ void consul_view_read(struct consul_request *r, const struct consul_view *wanted
     } else if (wanted->service == NULL || strcasecmp(wanted->service, CONSUL_OWN_SERVICE) == 0) {
         consul_call(r, &(struct store_call){.kind = STORE_MEMBER_LIST}, on_members);
     } else {
-        consul_view_scan(r);
+        scan_catalog(r);
     }
 }

@@ -21,8 +21,8 @@ const struct consul_member *consul_members(struct consul_request *r, size_t *ret
 
 struct consul_view {
     const char *service, *node; /* NULL: all */
-    /* May be NULL. Runs when the members are known. It replies, or calls consul_view_scan. */
-    consul_step before_scan;
+    /* May be NULL. Runs when the members are known. It replaces the usual scan and `done`. */
+    consul_step scan;
     consul_step done;
     /* For a handler with a larger state, which begins with the view; else 0 and NULL. */
     size_t state_size;
@@ -37,10 +37,7 @@ struct consul_view {
  * `wanted` with the catalog, and r->reply.index is set. */
 void consul_view_read(struct consul_request *r, const struct consul_view *wanted);
 
-/* For before_scan. */
-void consul_view_scan(struct consul_request *r);
 /* After a scan: the index of the reply. */
 int64_t consul_view_index(struct consul_request *r);
-uint64_t consul_members_hash(const struct consul_view *v);
 
 #endif

@@ -41,13 +41,14 @@ class OnMember(unittest.TestCase):
             {"service": service, "checks": [{"id": "c", "status": status}], **fields}))
 
 
-class KeptList(OnMember):
-    def read_thrice(self):
-        replies = [self.api.get("catalog/services" + query) for query in ("?pretty", "", "")]
-        return len({reply.index for reply in replies}) == 1 and replies
+class ListOfServices(OnMember):
+    def tags_by_single_queries(self):
+        """These decode each record anew."""
+        instances = {name: self.api.get(f"catalog/service/{name}").json for name in ("a", "b", "consul")}
+        return {found[0]["ServiceName"]: list(dict.fromkeys(tag for x in found for tag in x["ServiceTags"]))
+                for found in instances.values() if found}
 
     def test_the_list_of_services_follows_each_change(self):
-        """A member writes each pretty reply anew, and may keep the others."""
         pick, lists = random.Random(1).choice, set()
         for _ in range(400):
             service, node = pick(["a", "b"]), pick(["n1", "n2"])
@@ -62,9 +63,9 @@ class KeptList(OnMember):
                     lambda: self.v3.put(f"{CATALOG}nodes/{node}", pick(['{"address":"10.0.0.3"}', "invalid"])),
                     lambda: self.remove(pick([instance, f"{CATALOG}nodes/{node}", f"{CATALOG}alive/{node}"]))])()
                 service = pick(["a", "b"])
-            replies = until(LIMIT_S, "no other write comes between", self.read_thrice)
-            self.assertEqual([reply.json for reply in replies], 3 * [replies[0].json])
-            lists.add(replies[-1].body)
+            listed = self.api.get("catalog/services")
+            self.assertEqual(listed.json, self.tags_by_single_queries())
+            lists.add(listed.body)
         self.assertGreater(len(lists), 10)
 
 
