@@ -257,7 +257,8 @@ static void add_working(struct arrivals *a, const struct arrival_host *h, json_t
 }
 
 /* Returns a broken service of this host that works on no host, or NULL. If the change touches only
- * other services, a broken service counts only if it was ok at the time of the write. */
+ * other services, a broken service counts only if it was ok at the time of the write, or if the
+ * command repeats an earlier change. */
 static const struct service_line *find_lost(
     struct arrivals *a, const struct arrival_host *h, const json_t *working)
 {

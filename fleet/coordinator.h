@@ -98,8 +98,8 @@ enum turn_result {
     RESULT_PASSED,
     RESULT_SKIPPED,
     RESULT_BROKEN,
-    RESULT_REFUSED,
-    RESULT_LOST,
+    RESULT_REFUSED, /* also if it has claimed its call, and gives no result in time */
+    RESULT_LOST,    /* the lease of its answer has expired */
     RESULT_BACK,
     RESULT_GOING_BACK, /* the host was told to roll back, and the command waits no longer */
     TURN_RESULTS

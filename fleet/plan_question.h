@@ -33,10 +33,11 @@ struct plan_question {
     /* These members say which services must answer. */
     bool asks_all; /* all services; else the services with any of these scopes */
     struct texts scopes;
-    bool lacks_values;         /* the plan proposes no values */
-    struct texts secret_roles; /* these roles have values below PLAN_ETCD_SECRETS */
-    bool has_site;             /* the plan proposes bundles */
-    bool names_groups;         /* only the groups in `groups` have proposed bundles */
+    bool lacks_values; /* the plan proposes no values */
+    /* On etcd, these roles have their own copies of proposed secrets, below PLAN_ETCD_SECRETS. */
+    struct texts secret_roles;
+    bool has_site;     /* the plan proposes bundles */
+    bool names_groups; /* only the groups in `groups` have proposed bundles */
     struct texts groups;
     /* A host that is about to be added to a group answers as if it were in the group already. */
     bool joins;

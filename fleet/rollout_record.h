@@ -100,8 +100,10 @@ extern const char *const rollout_state_names[ROLLOUT_STATES];
 struct rollout_record {
     struct rollout_version last;     /* the newest version that a host has begun with */
     struct rollout_version accepted; /* the newest version proven by a canary */
-    struct rollout_proofs stamps;    /* the stamps of the canaries of `accepted` */
-    struct rollout_proofs keys;      /* the changed keys of all recent canaries */
+    /* A change with one of these stamps needs no canary. They come from the canaries of `accepted`,
+     * and from the values that a refusing host has kept. */
+    struct rollout_proofs stamps;
+    struct rollout_proofs keys;  /* the changed keys of all recent canaries */
     struct rollout_version base; /* the version with which the last canary worked before its turn */
 
     struct rollout_turn trial; /* the canary at work */

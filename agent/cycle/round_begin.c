@@ -6,7 +6,8 @@
 
 #define TO(state) (1U << CYCLE_##state)
 
-/* Each round ends in IDLE, and may move on from there at once. Each state may also stop. */
+/* Each row lists the states that may follow. A finished round goes to IDLE, and a restarted round
+ * goes straight to READING. Each state may also move to STOPPED. */
 static const struct {
     const char *name;
     unsigned moves;

@@ -53,8 +53,10 @@ struct runner_env {
      * The checks then wait for runner_check_step. */
     bool (*others_stage)(void *data);
     void (*list_step)(void *data, struct step_files *ret); /* calls runner_add_to_step for others */
-    const struct finding *(*awaits_version)(void *data);   /* as in struct cycle_facts */
-    struct wanted_paths *(*wanted_paths)(void *data);      /* borrowed; as in struct path_view */
+    /* Returns the finding to report while the service waits for a version that this host has
+     * missed, or NULL. */
+    const struct finding *(*awaits_version)(void *data);
+    struct wanted_paths *(*wanted_paths)(void *data); /* borrowed; as in struct path_view */
     bool (*has_due_setup)(void *data, enum setup_circle circle); /* see runner_has_due_setup */
     bool (*has_setups)(void *data); /* whether any service has a setup */
     /* Returns the definition whose instance is in the catalog, or NULL. */

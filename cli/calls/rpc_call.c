@@ -290,6 +290,21 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
     return send_and_wait(c, kind, path, json_incref(request), ret, reterr);
 }
 
+int rpc_read_long(
+    struct rpc *c, const char *path, json_t *request_consume, json_t **ret, struct err *reterr)
+{
+    json_auto_t *request = request_consume;
+    int r;
+
+    rpc_prefer_grpc(c, true);
+    r = rpc_call(c, V3_READ, path, json_incref(request), ret, reterr);
+    rpc_prefer_grpc(c, false);
+    if (r != V3_REFUSED) {
+        return r;
+    }
+    return rpc_call(c, V3_READ, path, json_incref(request), ret, reterr);
+}
+
 int rpc_tidy_up(
     struct rpc *c, enum v3_kind kind, const char *path, json_t *request_consume, json_t **ret)
 {

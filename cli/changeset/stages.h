@@ -127,8 +127,8 @@ void replaced_note(struct changeset *c, const struct states *s, bool is_written)
 const struct version_record *replaced_first_writer(const struct changeset *c, struct bytes key);
 /* Returns whether the last undone write of this key has deleted a value of the site. */
 bool replaced_is_deleted(const struct changeset *c, struct bytes key);
-/* Returns the undone version that has kept the key's value from just before the first undone
- * version, or NULL. */
+/* A version saves the values that it replaces. Returns the undone version whose saved entry has
+ * this key's value from before the first undone version, or NULL. */
 const struct version_record *replaced_source(const struct changeset *c, struct bytes key);
 /* Returns the key's value from just before the first undone version. PAST_UNREAD means that no
  * version has kept it. PAST_GONE means that only the store's history may have the target's

@@ -54,7 +54,11 @@ static int read_pages(
         int r;
 
         json_object_set_new(request, "revision", v3_from_int(t->revision));
-        r = rpc_call(rpc, V3_READ, "/kv/range", json_incref(request), &reply, reterr);
+        if (next.len == 0) { /* Most trees fit into the first page. */
+            r = rpc_call(rpc, V3_READ, "/kv/range", json_incref(request), &reply, reterr);
+        } else {
+            r = rpc_read_long(rpc, "/kv/range", json_incref(request), &reply, reterr);
+        }
         if (r != 0) {
             return r;
         }

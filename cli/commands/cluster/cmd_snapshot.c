@@ -118,9 +118,23 @@ static int receive(struct save *s, struct err *reterr)
     return r == V3_ENDED ? check_whole(s, why, reterr) : r;
 }
 
+/* As in rpc_read_long, gRPC is cheaper to read, and JSON explains a refusal. */
+static int open_stream(struct cli *cli, struct save *s, struct err *reterr)
+{
+    int r;
+
+    rpc_prefer_grpc(cli->rpc, true);
+    r = rpc_stream_open(cli->rpc, "/maintenance/snapshot", json_object(), &s->stream, reterr);
+    rpc_prefer_grpc(cli->rpc, false);
+    if (r != V3_REFUSED) {
+        return r;
+    }
+    return rpc_stream_open(cli->rpc, "/maintenance/snapshot", json_object(), &s->stream, reterr);
+}
+
 static int save_to(struct cli *cli, struct save *s, struct err *reterr)
 {
-    int r = rpc_stream_open(cli->rpc, "/maintenance/snapshot", json_object(), &s->stream, reterr);
+    int r = open_stream(cli, s, reterr);
 
     if (r != 0) {
         return r;

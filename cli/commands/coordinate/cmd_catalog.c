@@ -95,7 +95,7 @@ static int run_catalog(struct cli *cli, const struct args *args)
     json_auto_t *reply = NULL, *instances = json_array();
     int r = service != NULL && !catalog_name_is_valid(service)
         ? err_set(&e, -EINVAL, "the name of a service has letters, digits and _ . -")
-        : rpc_call(cli->rpc, V3_READ, "/kv/txn",
+        : rpc_read_long(cli->rpc, "/kv/txn",
               json_pack("{s:[o, o, o]}", "success", read_prefix(prefix, is_serializable),
                   read_prefix(CATALOG_NODES, is_serializable),
                   read_prefix(CATALOG_ALIVE, is_serializable)),

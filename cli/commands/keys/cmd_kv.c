@@ -260,6 +260,15 @@ static int check_raw(const struct cli *cli, const struct args *args, struct err 
     return 0;
 }
 
+/* A single key is not worth a connection for gRPC. */
+static int read_keys(struct cli *cli, json_t *request_consume, json_t **ret, struct err *reterr)
+{
+    if (v3_text(request_consume, "range_end")[0] == '\0') {
+        return rpc_call(cli->rpc, V3_READ, "/kv/range", request_consume, ret, reterr);
+    }
+    return rpc_read_long(cli->rpc, "/kv/range", request_consume, ret, reterr);
+}
+
 static int run_get(struct cli *cli, const struct args *args)
 {
     _cleanup_err_ struct err e = {0};
@@ -269,13 +278,15 @@ static int run_get(struct cli *cli, const struct args *args)
 
     r = r != 0 ? r : kv_get_request(request, args, &e);
     r = r != 0 ? r : host_layers_choose(cli->rpc, args, request, &e);
-    r = r != 0 ? cmd_fail(r, &e) : cmd_call(cli, V3_READ, "/kv/range", TAKE_PTR(request), &reply);
+    if (r == 0) {
+        r = read_keys(cli, TAKE_PTR(request), &reply, &e);
+    }
     if (r != 0) {
-        return r;
+        return cmd_fail(r, &e);
     }
     r = v3_int(reply, "count") == 0 && !args_has(args, FLAG_COUNT_ONLY) ? EXIT_SAID_NO : EXIT_DONE;
     if (cli->format == OUTPUT_JSON) {
-        /* printed already */
+        cmd_print_json(reply);
     } else if (r == EXIT_DONE) {
         kv_print_range(cli, args, reply);
     } else if (cli->terminal || isatty(STDERR_FILENO) == 1) {
