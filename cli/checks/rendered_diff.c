@@ -119,16 +119,25 @@ static json_t *text_of(struct bytes text)
     return plain != NULL ? plain : json_string(strbuf_cstr(&escaped));
 }
 
-/* With SITE_HOST_WORD where the service has it, so that hosts can share the file. The caller's. */
+/* Returns the path with SITE_HOST_WORD where its section has this word, so that hosts can share the
+ * file. The name of the host may also stand elsewhere in the path. The caller frees the result. */
 static char *shared_dest(const struct comparison *c, const struct site *site, struct host_file v)
 {
-    _cleanup_free_ char *of_section = text_replace(v.f->file->dest, c->host->name, SITE_HOST_WORD);
+    const char *written;
+    json_t *unused;
 
-    if (json_object_get(site_find_group(site, v.s->group)->dests, of_section) == NULL ||
-        strstr(of_section, SITE_HOST_WORD) == NULL) {
+    if (strstr(v.f->dest, c->host->name) == NULL) {
         return xstrdup(v.f->dest);
     }
-    return text_replace(v.f->dest, c->host->name, SITE_HOST_WORD);
+    json_object_foreach(site_find_group(site, v.s->group)->dests, written, unused)
+    {
+        _cleanup_free_ char *of_host = text_replace(written, SITE_HOST_WORD, c->host->name);
+
+        if (strcmp(of_host, v.f->file->dest) == 0) {
+            return text_replace(written, SERVICE_SET_NAME, v.f->member != NULL ? v.f->member : "");
+        }
+    }
+    return xstrdup(v.f->dest);
 }
 
 static void add_row(struct comparison *c, const struct site *site, struct host_file v,

@@ -34,9 +34,9 @@ class Rendered(unittest.TestCase):
     def test_new_and_dropped_files_modes_and_links(self):
         self.begin("a\n", "", {"web/conf.d/old.conf": "[file l]\nlink = /a\ndest = /old\n"})
         rows = self.rows({"web/conf.d/old.conf": None, "web/conf.d/app.conf": "[file main]\nsrc = t\ndest = /etc/app\nmode = 0600\n",
-                          "web/conf.d/new.conf": f"[service]\ncheck = touch {self.new}/ran\n[file n]\nsrc = t\ndest = /{{{{.host}}}}/n\n"}, *self.hosts)
+                          "web/conf.d/new.conf": f"[service]\ncheck = touch {self.new}/ran\n[file n]\nsrc = t\ndest = /{{{{.host}}}}/ah1\n"}, *self.hosts)
         self.assertEqual([(row["action"], row["dest"], len(row["hosts"])) for row in rows],
-                         [("change", "/etc/app", 3), ("drop", "/old", 3), ("add", "/{{.host}}/n", 3)])
+                         [("change", "/etc/app", 3), ("drop", "/old", 3), ("add", "/{{.host}}/ah1", 3)])
         self.assertIn("mode 0600", rows[0]["diff"])
         self.assertFalse((self.new / "ran").exists())
 
