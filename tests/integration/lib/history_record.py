@@ -37,6 +37,7 @@ def lines_of(output):
 
 def read_store(lab):
     """{key or role: (its revision, its value)}"""
+    lab.connect_to(lab.store)  # A restore brings another member, or another certificate.
     pairs = [kv for first, end in (("/", "0"), ("_decree/site/", "_decree/site0"))
              for kv in lab.store.call("/v3/kv/range", {"key": base64.b64encode(first.encode()).decode(),
                                                        "range_end": base64.b64encode(end.encode()).decode()}).get("kvs", [])]

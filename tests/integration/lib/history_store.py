@@ -91,6 +91,5 @@ class Members:
             lab.store = self.others()[0]
             lab.root = lab.store.root
             lab.store.up("--force-new-cluster")
-            lab.connect_to(lab.store)
         for member in self.others():
             self.join(member)
