@@ -96,8 +96,10 @@ bool rpc_may_return(const struct rpc *c);
 /* While it is on, calls and new streams travel as gRPC, if the endpoint serves it. Long replies are
  * much cheaper so, but errors lack the member's advice. */
 void rpc_prefer_grpc(struct rpc *c, bool is_on);
-/* Like rpc_call, for a read whose reply may be long. It travels as gRPC. After a refusal it is
- * repeated as JSON, so that the error has the member's advice. */
+/* Returns whether a member would add advice to this error of a read, if it travelled as JSON. */
+bool rpc_lacks_advice(const struct err *e);
+/* Like rpc_call, for a read whose reply may be long. It travels as gRPC. If the member has
+ * advice for its error, the read is repeated as JSON. */
 int rpc_read_long(
     struct rpc *c, const char *path, json_t *request_consume, json_t **ret, struct err *reterr);
 

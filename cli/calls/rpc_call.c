@@ -290,6 +290,15 @@ int rpc_call(struct rpc *c, enum v3_kind kind, const char *path, json_t *request
     return send_and_wait(c, kind, path, json_incref(request), ret, reterr);
 }
 
+bool rpc_lacks_advice(const struct err *e)
+{
+    if (e == NULL) {
+        return false;
+    }
+    return e->cause == DECREE_EPERMISSION_DENIED || e->cause == DECREE_ECOMPACTED ||
+        e->cause == DECREE_ETOO_MANY_OPS || e->cause == DECREE_EUNHEALTHY;
+}
+
 int rpc_read_long(
     struct rpc *c, const char *path, json_t *request_consume, json_t **ret, struct err *reterr)
 {
@@ -299,7 +308,7 @@ int rpc_read_long(
     rpc_prefer_grpc(c, true);
     r = rpc_call(c, V3_READ, path, json_incref(request), ret, reterr);
     rpc_prefer_grpc(c, false);
-    if (r != V3_REFUSED) {
+    if (r == 0 || !rpc_lacks_advice(reterr)) {
         return r;
     }
     return rpc_call(c, V3_READ, path, json_incref(request), ret, reterr);

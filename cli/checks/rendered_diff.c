@@ -119,25 +119,34 @@ static json_t *text_of(struct bytes text)
     return plain != NULL ? plain : json_string(strbuf_cstr(&escaped));
 }
 
-/* Returns the path with SITE_HOST_WORD where its section has this word, so that hosts can share the
- * file. The name of the host may also stand elsewhere in the path. The caller frees the result. */
-static char *shared_dest(const struct comparison *c, const struct site *site, struct host_file v)
+/* Returns the dest as its section has it, with SITE_HOST_WORD; or NULL if it has no such word. The
+ * name of the host may also stand elsewhere in the path. The caller frees the result. */
+static char *written_dest(const json_t *dests, const char *dest, const char *host)
 {
-    const char *written;
-    json_t *unused;
+    const char *at = strstr(dest, host);
+    _cleanup_free_ char *written = at != NULL ? text_replace(dest, host, SITE_HOST_WORD) : NULL;
 
-    if (strstr(v.f->dest, c->host->name) == NULL) {
-        return xstrdup(v.f->dest);
-    }
-    json_object_foreach(site_find_group(site, v.s->group)->dests, written, unused)
-    {
-        _cleanup_free_ char *of_host = text_replace(written, SITE_HOST_WORD, c->host->name);
-
-        if (strcmp(of_host, v.f->file->dest) == 0) {
-            return text_replace(written, SERVICE_SET_NAME, v.f->member != NULL ? v.f->member : "");
+    while (written != NULL && json_object_get(dests, written) == NULL) {
+        free(TAKE_PTR(written));
+        if (at != NULL) {
+            written =
+                xasprintf("%.*s" SITE_HOST_WORD "%s", (int)(at - dest), dest, at + strlen(host));
+            at = strstr(at + 1, host);
         }
     }
-    return xstrdup(v.f->dest);
+    return TAKE_PTR(written);
+}
+
+/* Returns the path under which hosts can share the file. The caller frees it. */
+static char *shared_dest(const struct comparison *c, const struct site *site, struct host_file v)
+{
+    _cleanup_free_ char *written =
+        written_dest(site_find_group(site, v.s->group)->dests, v.f->file->dest, c->host->name);
+
+    if (written == NULL) {
+        return xstrdup(v.f->dest);
+    }
+    return text_replace(written, SERVICE_SET_NAME, v.f->member != NULL ? v.f->member : "");
 }
 
 static void add_row(struct comparison *c, const struct site *site, struct host_file v,

@@ -118,7 +118,7 @@ static int receive(struct save *s, struct err *reterr)
     return r == V3_ENDED ? check_whole(s, why, reterr) : r;
 }
 
-/* As in rpc_read_long, gRPC is cheaper to read, and JSON explains a refusal. */
+/* As in rpc_read_long, gRPC is cheaper to read, and JSON brings the member's advice. */
 static int open_stream(struct cli *cli, struct save *s, struct err *reterr)
 {
     int r;
@@ -126,7 +126,7 @@ static int open_stream(struct cli *cli, struct save *s, struct err *reterr)
     rpc_prefer_grpc(cli->rpc, true);
     r = rpc_stream_open(cli->rpc, "/maintenance/snapshot", json_object(), &s->stream, reterr);
     rpc_prefer_grpc(cli->rpc, false);
-    if (r != V3_REFUSED) {
+    if (r == 0 || !rpc_lacks_advice(reterr)) {
         return r;
     }
     return rpc_stream_open(cli->rpc, "/maintenance/snapshot", json_object(), &s->stream, reterr);

@@ -3,7 +3,7 @@
 
 #include "catalog.h"
 
-enum { CACHE_BYTES_MAX = 4 << 20 }; /* about 25,000 instances */
+enum { CACHE_BYTES_MAX = 16 << 20 }; /* about 100,000 instances */
 
 struct cached {
     struct hmap_node node;
