@@ -8,3 +8,4 @@ decree_integration_test(ssh_lockout_pauses LONG)
 decree_integration_test(ssh_networks RELEASE programs TIMEOUT 1800)
 decree_integration_test(ssh_routes LONG)
 decree_integration_test(ssh_tunnel)
+decree_integration_test(team_upgrade LONG NEEDS decreed-trial TIMEOUT 1800) # builds the previous release
