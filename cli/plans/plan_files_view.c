@@ -268,6 +268,22 @@ static char *hosts_id(const struct str_list *hosts)
     return strbuf_take_cstr(&id);
 }
 
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* The hosts come kind after kind, and a reader expects them by name. The caller frees the text. */
+static char *heading_of(const struct str_list *hosts)
+{
+    _cleanup_free_ const char **sorted = xmemdup(hosts->items, hosts->n * sizeof(*sorted));
+    _cleanup_free_ char *names = NULL;
+
+    qsort(sorted, hosts->n, sizeof(*sorted), by_name);
+    names = names_shorten(sorted, hosts->n);
+    return xasprintf("On %s:", names);
+}
+
 /* Rows with the same hosts form a block, below a heading with the names of these hosts. */
 static void append_blocks(const struct name_map *rows, struct strbuf *out)
 {
@@ -278,8 +294,7 @@ static void append_blocks(const struct name_map *rows, struct strbuf *out)
         _cleanup_free_ char *id = hosts_id(hosts);
 
         if (name_map_find(&blocks, id) == NULL) {
-            _cleanup_free_ char *names = names_shorten(hosts->items, hosts->n);
-            _cleanup_free_ char *heading = xasprintf("On %s:", names);
+            _cleanup_free_ char *heading = heading_of(hosts);
 
             name_map_add(&blocks, id, heading);
         }

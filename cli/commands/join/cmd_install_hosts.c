@@ -120,12 +120,33 @@ static void advise_members(const struct installer *x)
     text_printf(stdout, "%s", strbuf_cstr(&lines));
 }
 
+static bool has_step(const struct install_plan *p, enum install_action action)
+{
+    for (size_t i = 0; i < p->n_steps; i++) {
+        if (p->steps[i].action == action) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool only_upgrades(const struct install_plan *p)
+{
+    const bool upgrades = has_step(p, STEP_UPGRADE_MEMBER) || has_step(p, STEP_UPGRADE_AGENT);
+    const bool joins =
+        has_step(p, STEP_FOUND) || has_step(p, STEP_JOIN_MEMBER) || has_step(p, STEP_JOIN_AGENT);
+
+    return upgrades && !joins;
+}
+
 static void say_ready(struct installer *x)
 {
     const struct install_wish *w = &x->wish;
 
     install_advise_path(x);
-    if (w->site != NULL) {
+    if (only_upgrades(&x->plan)) {
+        (void)printf("The hosts now have decree %s.\n", w->release);
+    } else if (w->site != NULL) {
         _cleanup_free_ char *site = shell_word(w->site);
 
         text_printf(stdout,

@@ -63,7 +63,7 @@ class OnDecreed(unittest.TestCase):
     def test_metrics_count_what_has_happened(self):
         with Cluster(1) as cluster:
             m = cluster.start()
-            before = m.metrics()
+            first, before = m.metrics(), m.metrics()
             m.ask("/v3/kv/put", {"key": b64("a")})
             m.ask("/v3/kv/deleterange", {"key": b64("a")})
             read = {"request_range": {"key": b64("a")}}
@@ -73,9 +73,9 @@ class OnDecreed(unittest.TestCase):
             m.ask("/v3/kv/txn", {"success": [read, read]})
             m.ask("/v3/kv/txn", {"compare": [{"key": b64("a"), "version": 0}], "success": [read]})
             after = m.metrics()
-            # /metrics itself reads the records of the hosts.
-            self.assertEqual(after["etcd_mvcc_range_total"], before["etcd_mvcc_range_total"] + 7 + 1)
-            self.assertEqual(after["etcd_mvcc_txn_total"], before["etcd_mvcc_txn_total"] + 1)
+            # /metrics itself reads the records of the hosts and of the site.
+            for name, n in (("etcd_mvcc_range_total", 7), ("etcd_mvcc_txn_total", 1)):
+                self.assertEqual(after[name] - before[name], n + before[name] - first[name])
             api_server.call(m.client_port, "GET", "/health")
             after = m.metrics()
             for name in ("etcd_mvcc_put_total", "etcd_mvcc_delete_total"):

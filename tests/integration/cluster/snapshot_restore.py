@@ -7,6 +7,7 @@ import hashlib
 import glob
 import json
 import os
+import select
 import signal
 import socket
 import struct
@@ -51,9 +52,13 @@ class Cutter(threading.Thread):
     def run(self):
         client, _ = self.listener.accept()
         server = socket.create_connection(("127.0.0.1", self.to))
-        server.sendall(client.recv(65536))
         left = self.after
         while left > 0:
+            if client in select.select([client, server], [], [])[0]:
+                if not (data := client.recv(65536)):
+                    break
+                server.sendall(data)
+                continue
             data = server.recv(min(left, 65536))
             if not data:
                 break
@@ -74,7 +79,7 @@ def open_bytes(pid, folder):
 
 
 class Endless(threading.Thread):
-    """A server with an endless snapshot."""
+    """A server with an endless snapshot, and without HTTP/2."""
 
     def __init__(self):
         super().__init__(daemon=True)
@@ -87,8 +92,13 @@ class Endless(threading.Thread):
                                       "blob": b64("x" * 3000)}}).encode() + b"\n"
         chunk = b"%x\r\n%s\r\n" % (len(line), line)
         client, _ = self.listener.accept()
-        try:
+        if client.recv(65536).startswith(b"PRI "):
+            with client:
+                client.sendall(b"HTTP/1.1 505 HTTP Version Not Supported\r\n\r\n")
+                other, _ = self.listener.accept()
+            client = other
             client.recv(65536)
+        try:
             client.sendall(b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n"
                            b"Transfer-Encoding: chunked\r\n\r\n")
             while True:
@@ -259,7 +269,7 @@ class SnapshotRestore(unittest.TestCase):
 
     def test_a_broken_download_leaves_no_file(self):
         path = os.path.join(self.cluster.folder, "cut.db")
-        for after in (10, 5000, 100000, 900000):
+        for after in (10, 5000, 100000, 800000):
             cutter = Cutter(self.follower.client_port, after)
             cutter.start()
             text = decree("snapshot", "save", path,

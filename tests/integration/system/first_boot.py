@@ -21,6 +21,7 @@ src  = app
 dest = /etc/app
 """
 READY = "has written the files"
+NO_HOST_RUNS = 7
 
 
 class FirstBoot(unittest.TestCase):
@@ -36,9 +37,10 @@ class FirstBoot(unittest.TestCase):
         guide = pathlib.Path(TOP, "docs/guides/hosts.md").read_text().replace("decree-agent-…", self.token)
         self.stop, self.once, self.start = re.search(r"(.*)\n(    decreed-agent --once .*)\n(.*)", guide).groups()
 
-    def apply(self, text):
+    def apply(self, text, code=0):
         self.member.write("/site/web/templates/app", text + "\n")
-        self.member.run("decree apply /site --yes")
+        done = self.member.run("decree apply /site --yes", check=False)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
 
     def expect(self, code, script):
         done = self.new.run(script, check=False)
@@ -61,7 +63,7 @@ class FirstBoot(unittest.TestCase):
         self.expect(0, self.once)  # no services yet
         self.new.run("touch /check-fails")
         for template in '{{if eq hostname "b"}}{{div 1 0}}{{end}}', "one":
-            self.apply(template)
+            self.apply(template, NO_HOST_RUNS)
             self.expect(1, self.once)
             self.expect(1, self.once)
         self.new.run("test ! -e /etc/app && rm /check-fails")

@@ -128,7 +128,7 @@ class InstallHosts(SshCase):
         while True:
             said = self.type(f"echo {at} >kill-at; rm -f steps; setsid -w new/install-hosts --yes {self.names} >said 2>&1; cat said; rm said")
             self.assertNotIn("install-hosts:", said)
-            if "have joined" in said or "Nothing to do" in said:
+            if "have joined" in said or "now have decree" in said or "Nothing to do" in said:
                 break
             plan = re.findall("^  .*", said, re.M)
             at, last_plan, n_kills = at + 1 if plan == last_plan or at == 1 else 1, plan, n_kills + 1
@@ -190,12 +190,12 @@ class InstallHosts(SshCase):
         workers = [run(host, "pgrep -x nginx") for host in self.hosts]
         run(web3, "systemctl stop decreed.socket decreed")
         self.assertIn("not healthy", self.install("--yes web1 web2", 1))
-        self.assertIn("0.7.0", run(web1, "decree version"))
+        self.assertIn("0.8.0", run(web1, "decree version"))
         run(web3, "systemctl start decreed")
         wait(web1, "/usr/local/bin/decree status")
         self.assertRegex(self.install(f"--yes {self.names}"), "one at a time: web1 web2 web3\n.*web4\n  link")
         self.type("old/bin/decree status && decree status --to web2")
-        wait(web1, "/usr/local/bin/decree hosts >/tmp/hosts && ! grep -F 0.7.0 /tmp/hosts")
+        wait(web1, "/usr/local/bin/decree hosts >/tmp/hosts && ! grep -F 0.8.0 /tmp/hosts")
         self.assertEqual([run(host, "pgrep -x nginx") for host in self.hosts], workers)
         self.expect_site("hello", "web1 web2 web3")
 

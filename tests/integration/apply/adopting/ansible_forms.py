@@ -76,7 +76,7 @@ class Forms(unittest.TestCase):
         done = subprocess.run([*before, site.program, "render", site.site, "--host", "h1", "--group", "web", "--out", out,
                                *words], capture_output=True, text=True, env=environment(), check=False)
         self.assertIn(done.returncode, (0, 2), done.stderr)
-        return (out / "etc/app").read_text() if done.returncode == 0 else FAILED, "warning: web/templates" in done.stderr
+        return (out / "etc/app").read_text() if done.returncode == 0 else FAILED, bool(re.search(r"web/templates/\S+ warning:", done.stderr))
 
     def results(self, jinja, decree, value):
         variables = {} if value is ABSENT else {"x": value}
