@@ -21,6 +21,7 @@ verify_interval = 2s
 [file main]
 src = nginx
 dest = /etc/nginx/conf.d/decree.conf
+mode = 0600
 keys = /web
 """
 TEMPLATE = 'server { listen 8080; {{getv "/web/line"}} location / { return 200 "{{stamp}}"; } }\n'
