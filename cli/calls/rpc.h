@@ -28,8 +28,8 @@ void rpc_set_login(struct rpc *c, const char *user, const char *password, bool i
 /* store_kind.h finds it out. From then on, the calls of etcd_lacks.h fail without a request. */
 void rpc_set_etcd(struct rpc *c);
 bool rpc_is_etcd(const struct rpc *c);
-/* etcd ends each JWT with any change of a user or a role, and a kept one cannot be renewed. From now
- * on, such a change fails without a request if it would cut the command off. */
+/* etcd ends each JWT with any change of a user or a role, and a kept one cannot be renewed. From
+ * now on, such a change fails without a request if it would cut the command off. */
 void rpc_guard_token(struct rpc *c);
 /* The endpoints are not Decree's: errors of rpc_call give no advice about decreed. */
 void rpc_set_foreign(struct rpc *c);
@@ -78,9 +78,9 @@ const json_t *rpc_reply(const struct rpc_request *q);
 /* Also cancels it. NULL is accepted; returns NULL. */
 struct rpc_request *rpc_request_free(struct rpc_request *q);
 
-/* Both send reads without waiting. Later calls with the same request, or for ranges of the list, get
- * these answers until the command writes a key, idles, uses a stream or drops them. If the store
- * rejects a list, the calls ask by themselves and find the cause. */
+/* Both send reads without waiting. Later calls with the same request, or for ranges of the list,
+ * get these answers until the command writes a key, idles, uses a stream or drops them. If the
+ * store rejects a list, the calls ask by themselves and find the cause. */
 void rpc_call_ahead(struct rpc *c, const char *path, json_t *request_consume);
 void rpc_read_ahead(struct rpc *c, struct read_list *list_consume);
 void rpc_drop_ahead(struct rpc *c);
