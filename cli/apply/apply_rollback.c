@@ -112,7 +112,8 @@ static int demand_number(struct apply *a, const char *cause)
     _cleanup_err_ struct err no_target = {0};
 
     if (rollback_find_versions(&a->store, &a->options, &back, &no_target) != 0) {
-        return err_set(&a->error, CMD_SAID_NO, "%s", no_target.text);
+        return err_set(&a->error, CMD_SAID_NO, "%s. Nothing is rolled back.\nBesides, %s", cause,
+            no_target.text);
     }
     command = rollback_command(&a->options, back.target->number, NULL);
     return err_set(&a->error, CMD_SAID_NO,

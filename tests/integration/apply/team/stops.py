@@ -186,6 +186,7 @@ class Work(Fleet):
         for word in "one", "two":
             lab.write({"values.yaml": f"web/a: {word}\n"})
             lab.apply()
+            self.assertIn("a rollback needs its version", lab.run("rollback", code=STOPPED))
         self.assertIn("decree rollback 1", lab.run("rollback", code=STOPPED))
         lab.write({"values.yaml": "web/a: bad\n"})
         lab.apply(code=REFUSED)
