@@ -268,8 +268,8 @@ void install_advise_default(struct installer *x)
         }
         if (x->former_default != NULL && strcmp(word, x->former_default) == 0) {
             text_printf(stdout,
-                "Your default cluster has changed: commands without --to now go to these hosts.\n"
-                "To undo that, run: decree login --to %s\n",
+                "Your default cluster has changed to these hosts, and an apply now needs --to.\n"
+                "For the former default, run: decree login --to %s\n",
                 shown);
             return;
         }

@@ -102,8 +102,9 @@ class Networks(SshCase):
         self.assertIn("join your cluster (web1)?", self.type("printf 'y\\ny\\n' | script -qec 'new/install-hosts web2' /dev/null"))
         self.assertIn("store: web2 web3", self.install("--to web1 web2 web3"))
         self.expect_no_leftovers()
-        self.type(re.search(r"default cluster has changed.*\n.*run: (.*)\n$", self.install("web4"))[1])
-        self.type("sed -i s/hello/again/ site/values.yaml; decree apply --yes --strict; decree hosts --to web4 | grep '1 host'")
+        self.type(re.search(r"default cluster has changed.*\n.*run: (.*)\n$", self.install("--name lab web4"))[1])
+        self.type("decree hosts | grep '3 hosts'; decree hosts --to lab | grep '1 host'")
+        self.type("sed -i s/hello/again/ site/values.yaml; decree apply --to web1 --yes --strict")
         self.expect_site("again", ours)
 
     def test_a_member_that_answers_is_not_replaced(self):
