@@ -15,6 +15,7 @@ verify = http://localhost:8080/
 copy = shop
 dest = /etc/nginx/conf.d/shop.conf
 """
+RULES = "[files rules]\neach = /rules\ncopy = rules/{{.name}}\ndest = /srv/rules/{{.name}}\nmkdir = yes\n"
 
 
 def page(text):
@@ -42,11 +43,14 @@ class Downgrade(JobCase):
         self.decree("site cluster production")
         secret = "clusters = production\nsecret = /shop/key\n"
         self.apply({**page("one"), **job("echo ran"), "web/hosts/web2/shop": page("own")["web/files/shop"],
-                    "web/conf.d/shop.conf": NGINX.format(more="setup = touch /prepared\n[unit nginx.service]"),
+                    "web/conf.d/shop.conf": NGINX.format(more="drain = 1s\nsetup = touch /prepared\n[unit nginx.service]"),
+                    "web/conf.d/rules.conf": RULES, "web/files/rules/disk": "full",
                     "web/conf.d/hook.conf": "[service]\nkeys = /shop\nonly_on = web1\nreload = touch /hooked\n",
-                    "values.yaml": "shop: {mode: sale}", "../secrets.yaml": "shop: {key: first-secret}",
+                    "values.yaml": "{shop: {mode: sale}, rules: {disk: 1}}", "../secrets.yaml": "shop: {key: first-secret}",
                     "signers": self.make_key("ed25519"), "site.conf": secret + "after_rollback = error\n"}, "--secrets /srv/secrets.yaml")
-        self.first.run("test -e /prepared; test -e /hooked; rm -r /srv/site/web/hosts /srv/site/web/conf.d/hook.conf")
+        self.decree("token create --for auditor --role _read")
+        self.first.run("test -e /prepared; test -e /hooked; test -e /srv/rules/disk;"
+                       "cd /srv/site/web; rm -r hosts files/rules conf.d/hook.conf conf.d/rules.conf")
         self.apply({**page("two"), "web/conf.d/shop.conf": NGINX.format(more=""), "site.conf": secret,
                     "../secrets.yaml": "shop: {key: second-secret}"}, "--prune --secrets /srv/secrets.yaml")
         self.install(programs)
