@@ -88,7 +88,7 @@ char *adopted_group_choose(const struct adopt *a, bool has_cluster, struct err *
         return xstrdup(INIT_USUAL_GROUP);
     }
     (void)err_set(reterr, -EINVAL,
-        "no group has all of the named hosts, so name the group for these files with --group; see "
-        "decree hosts");
+        "no group has all the machines that these files come from, so name their group with "
+        "--group; see decree hosts");
     return NULL;
 }
