@@ -170,12 +170,12 @@ class Run:
         self.costs["agent"] = Cost(after.cpu_s - before.cpu_s, after.kb)
         if direction is files_of_a_tree:
             write_files(pathlib.Path(self.lab.folder), {f"server/{i // 100}/{i}": f"{i}\n" for i in range(n)})
-            self.measure("adopt", "adopt", f"{self.lab.folder}/server", f"{self.lab.folder}/adopted")
+            self.measure("adopt", "adopt", f"{self.lab.folder}/server", f"{self.lab.folder}/adopted", "--group=web")
         return self.costs
 
     def play_with_hosts(self):
         self.write({"web/templates/s0": "changed\n"})
-        for name, *words in (("plan", self.lab.site), ("apply", self.lab.site, "--yes"), ("why", "/s0/v"),
+        for name, *words in (("plan", self.lab.site, "--yes"), ("apply", self.lab.site, "--yes"), ("why", "/s0/v"),
                              ("rollback --only", 2, "--yes"), ("rollback", 2, "--yes")):
             time.sleep(ANSWER_LEASE_S)
             self.measure(name, *name.split(), *words)

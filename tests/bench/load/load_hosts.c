@@ -89,6 +89,12 @@ static int64_t number_behind(struct bytes json, const char *field)
     return found != NULL ? strtoll(found + strlen(field), NULL, 10) : -1;
 }
 
+/* After its checks, an apply replaces its question by a notice with the number of its version. */
+static bool is_running_apply(struct bytes question)
+{
+    return number_behind(question, "\"version\":") >= 0;
+}
+
 static void take_event(struct host *h, struct bytes kv)
 {
     enum { KEY = 1, MOD_REVISION = 3, VALUE = 5, LEASE = 6 };
@@ -99,7 +105,7 @@ static void take_event(struct host *h, struct bytes kv)
         start(h, following);
     } else if (value.len == 0) {
         h->holds = false;
-    } else if (bytes_is(key, PLAN_OPEN) && number_behind(value, "\"calls\":") >= 0) {
+    } else if (bytes_is(key, PLAN_OPEN) && !is_running_apply(value)) {
         h->knows.plan = wire_find(kv, MOD_REVISION).number;
         h->knows.plan_lease = wire_find(kv, LEASE).number;
         h->is_planning = true;
