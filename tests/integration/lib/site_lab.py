@@ -92,9 +92,14 @@ class SiteLab(Lab):
             self.root("user", "grant-role", name, role)
         return flags(f"{self.folder}/{name}/credentials")
 
+    def last_log_lines(self):
+        """A lab that unittest has entered does not hear of a failure, so the failure itself shows the agents' logs."""
+        return "".join(f"--- {agent.name}\n{agent.log()[-3000:]}" for agent in self.agents[:5] if os.path.exists(f"{agent.dir}/log"))
+
     def run(self, *words, code=0, user=None, **more):
         done = decree(*words, *user, endpoints=self.store.url) if user else self.store.attempt(*words, **more)
-        assert done.returncode in (code if isinstance(code, tuple) else (code,)), f"{words}: {done.returncode}\n{done.stdout}{done.stderr}"
+        codes = code if isinstance(code, tuple) else (code,)
+        assert done.returncode in codes, f"{words}: {done.returncode}\n{done.stdout}{done.stderr}{self.last_log_lines()}"
         return PROGRESS_LINE.sub("", done.stdout) + ("" if "json" in words else done.stderr)
 
     def apply(self, *words, **more):

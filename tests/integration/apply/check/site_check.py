@@ -37,8 +37,8 @@ class Warnings(unittest.TestCase):
     def test_only_a_missing_key_of_the_host_excuses_a_failed_render(self):
         own_key = SiteFolder(self, '{{getv (printf "/ips/%s" .host)}}', "", "keys = /ips")
         own_key.run("check")
-        quotes_the_name = SiteFolder(self, '{{regexFind (printf "(%s" .host) "a"}}', "")
-        self.assertIn("NAME-OF-THE-HOST", str(quotes_the_name.run("check", code=MISTAKE)))
+        other_fault = SiteFolder(self, '{{regexFind (printf "(%s" .host) "a"}}', "")
+        self.assertIn("the pattern is malformed", str(other_fault.run("check", code=MISTAKE)))
 
     def test_a_typo_in_the_values_of_a_host(self):
         def warnings(template, values):

@@ -9,6 +9,7 @@ import signal
 
 import machine
 from apply_canaries_lab import CanaryCase
+from cluster import until
 from site_lab import LIMIT_S, REFUSED
 
 
@@ -106,6 +107,7 @@ class Canaries(CanaryCase):
         a.process.send_signal(signal.SIGCONT)
         self.assertEqual((re.findall(r"canary +(\w+): (\w+)", told), code),
                          ([("a", "silent"), ("c", "failed")], REFUSED))
+        until(LIMIT_S, "the host has its name again", lambda: lab.store.attempt("get", "_decree/alive/a").returncode == 0, 0.1)
         lab.run("plan", "put", "/web/a", "x")
         self.assertEqual(self.harmed("deadly"), ["c"])
 
