@@ -63,6 +63,7 @@ class OnDecreed(unittest.TestCase):
     def test_metrics_count_what_has_happened(self):
         with Cluster(1) as cluster:
             m = cluster.start()
+            cluster.wait_published()  # the counters begin anew once the member has applied its log
             first, before = m.metrics(), m.metrics()
             m.ask("/v3/kv/put", {"key": b64("a")})
             m.ask("/v3/kv/deleterange", {"key": b64("a")})
