@@ -13,7 +13,7 @@ NO_JOB = {**job(LOG), "web/conf.d/tick.conf": "[file script]\ncopy = tick\ndest 
 class Changes(JobCase):
     def test_a_job_that_returns_makes_up_for_nothing(self):
         web, = self.start_fleet()
-        self.apply(NO_JOB)
+        self.apply({**NO_JOB, "site.conf": "after_rollback = warning\n"})
         due_s = int(time.time()) + 40
         self.apply(job(LOG, f"{ALL}[job shared]\non = {clock(due_s)}\nrun = /srv/tick\n", clock(due_s)))
         self.decree("jobs tick --run")

@@ -124,7 +124,7 @@ class Moved(FleetCase):
             host.write("/etc/cron.d/shop", f"{EACH_MINUTE} root sh /srv/note system\n")
         before = {host: state(host) for host in self.hosts}
         type_in = Workstation(self, self.hosts).type
-        type_in("decree init; decree apply --yes")
+        type_in("decree init; echo after_rollback = warning >>site/site.conf; decree apply --yes")
         for path in paths.split():
             self.assertIn("only for the host web2", type_in(f"decree adopt web2:{path} --jobs"))
         type_in("grep -r hunter2 site", 1)
