@@ -53,7 +53,8 @@ decree_library(agent
         change/service_command.c change/service_facts.c change/foreign_path.c change/step_files.c change/setups.c change/shrink_guard.c change/template_edits.c
         drain/drain_ledger.c drain/drains.c
         change/instance_sieve.c change/proxy_update.c change/reloads.c change/sieve.c change/unit_journal.c
-        runner/runner.c runner/runner_checks.c runner/runner_commands.c runner/runner_definitions.c
+        runner/runner.c runner/runner_checks.c runner/runner_commands.c runner/runner_condition.c
+        runner/runner_definitions.c
         runner/runner_excuses.c runner/runner_facts.c runner/runner_files.c runner/runner_tryout.c runner/runner_status.c
         runner/runner_pages.c runner/runner_reloads.c runner/job_mask.c runner/runner_restarts.c runner/runner_setup.c runner/runner_units.c runner/runner_values.c runner/service_set.c runner/service_watches.c
         report/host_jobs.c report/host_status.c report/job_publisher.c report/job_reporter.c report/pace.c report/reporter.c

@@ -218,6 +218,14 @@ static inline bool runner_is_retired(const struct runner *r)
 /* A function with the parameter `ret` returns true if its work has ended at once. *ret is then the
  * event with the result. */
 
+/* ---- runner_condition.c ---- */
+
+/* Notes whether the definition in use is switched off. */
+void runner_note_condition(struct runner *r, bool is_off);
+/* Reads from the record of the installed files whether the service is switched off. This is needed
+ * during a pause, and when the condition (`when`) cannot be rendered. */
+void runner_load_condition(struct runner *r);
+
 /* ---- runner_excuses.c ---- */
 
 /* Reports a failure that does not stop a rollback, in the log and in the rollback's output. */

@@ -1,58 +1,12 @@
 /* Reads and renders the values of a service, and turns the news of its feed into events. A changed
  * key wakes the cycle only if the last render has read it. */
 #include "clock.h"
-#include "log.h"
 #include "runner_impl.h"
 #include "saved_values.h"
 #include "scope.h"
 #include "service_inputs.h"
 
 /* ---- reading and rendering ---- */
-
-bool runner_is_off(const struct runner *r)
-{
-    return runner_has_terms(r) ? r->conditions.is_tried_off : r->conditions.is_stored_off;
-}
-
-bool runner_is_stored_off(const struct runner *r)
-{
-    return r->conditions.is_stored_off;
-}
-
-bool runner_is_installed_off(const struct runner *r)
-{
-    return r->conditions.is_installed_off;
-}
-
-static void note_condition(struct runner *r, bool is_off)
-{
-    if (runner_is_off(r) == is_off) {
-        return;
-    }
-    if (runner_has_terms(r)) {
-        r->conditions.is_tried_off = is_off;
-    } else {
-        r->conditions.is_stored_off = is_off;
-    }
-    if (!runner_has_terms(r) && r->installed == r->s) {
-        r->conditions.is_installed_off = is_off;
-    }
-    if (is_off) {
-        log_info("its condition is false, so its files stay as they are service=%s", r->s->name);
-    }
-    r->env->on_condition(r->data);
-}
-
-/* Reads from the record of the installed files whether the service is switched off. This is needed
- * during a pause, and when the condition (`when`) cannot be rendered. */
-static void load_condition(struct runner *r)
-{
-    _cleanup_record_set_ struct record_set record = record_store_service(r->env->dir, r->s->name);
-
-    if (runner_is_off(r)) {
-        note_condition(r, record.revision == 0 || record.is_off);
-    }
-}
 
 /* A paused agent stages nothing, but its verify needs the stamp of the present files. */
 static void load_stamp(struct runner *r)
@@ -71,7 +25,7 @@ bool runner_read(struct runner *r, struct cycle_event *ret, struct inputs **ret_
     }
     if (r->env->feeds->is_paused && !runner_has_terms(r)) {
         load_stamp(r);
-        load_condition(r);
+        runner_load_condition(r);
         return true;
     }
     if (runner_is_retired(r) || runner_has_terms(r)) {
@@ -117,9 +71,9 @@ bool runner_render(struct runner *r, const struct cycle_action *a, struct cycle_
         is_done = renderer_start(&r->renderer, &q, ret);
     }
     if (r->renderer.files.is_undecided) {
-        load_condition(r);
+        runner_load_condition(r);
     } else {
-        note_condition(r, r->renderer.files.is_off);
+        runner_note_condition(r, r->renderer.files.is_off);
     }
     if (runner_awaits_setup(r, a)) {
         return false;
