@@ -12,7 +12,6 @@
 #define DECREE_CLIENT_FENCE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Begin with the first three members. The texts are borrowed. */

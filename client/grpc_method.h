@@ -3,7 +3,6 @@
 #define DECREE_CLIENT_GRPC_METHOD_H
 
 #include <protobuf-c/protobuf-c.h>
-#include <stdbool.h>
 
 struct grpc_method {
     const char *json_path, *path;

@@ -28,7 +28,7 @@ char *stand_in_state_dir(const char *name, const char *instance)
     char *dir = xasprintf("/var/lib/decree-%s%s", name, suffix);
 
     for (size_t i = 0; i < ARRAY_SIZE(others) && (dir_make(dir, NULL) < 0 || access(dir, W_OK) < 0);
-         i++) {
+        i++) {
         free(dir);
         dir = xasprintf("%s/decree-%s-%u%s", others[i], name, geteuid(), suffix);
     }

@@ -3,7 +3,6 @@
 #ifndef DECREE_FLEET_AMOUNT_H
 #define DECREE_FLEET_AMOUNT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { AMOUNT_MAX = 1000 * 1000 };

@@ -141,6 +141,6 @@ struct host_table {
 
 #define host_table_for_each(h, table)                                                              \
     for (struct apply_host * (h) = (table).hosts; (h) != NULL && (h) < (table).hosts + (table).n;  \
-         (h)++)
+        (h)++)
 
 #endif

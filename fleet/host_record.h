@@ -147,7 +147,7 @@ struct host_record {
     for (struct service_line * (line) = host_record_lines(record).items,                           \
                                *line##_end =                                                       \
                                    (line) == NULL ? NULL : (line) + host_record_lines(record).n;   \
-         (line) != line##_end; (line)++)
+        (line) != line##_end; (line)++)
 
 /* ---- reading ---- */
 

@@ -5,8 +5,6 @@
 #ifndef DECREE_FLEET_SERVICE_STATE_H
 #define DECREE_FLEET_SERVICE_STATE_H
 
-#include <stdbool.h>
-
 /* The state of a host is the highest coarse state of its services, in this order. */
 enum host_state {
     HOST_OK,

@@ -8,7 +8,6 @@
 #ifndef DECREE_FLEET_SITE_LOCK_H
 #define DECREE_FLEET_SITE_LOCK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -4,7 +4,6 @@
 #ifndef DECREE_FLEET_VERSION_PLACE_H
 #define DECREE_FLEET_VERSION_PLACE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct version_place {

@@ -4,7 +4,6 @@
 #ifndef DECREE_HOOKS_CRASH_WATCH_H
 #define DECREE_HOOKS_CRASH_WATCH_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 struct crash_watch;

@@ -3,7 +3,6 @@
 #ifndef DECREE_HOOKS_MASTER_H
 #define DECREE_HOOKS_MASTER_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "unit_bus.h"

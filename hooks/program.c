@@ -115,7 +115,7 @@ static char *find_file(const char *name)
     return xstrdup(name);
 }
 
-static _Thread_local bool is_spawning;
+static thread_local bool is_spawning;
 
 static void after_fork(void)
 {

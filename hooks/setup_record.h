@@ -3,8 +3,6 @@
 #ifndef DECREE_HOOKS_SETUP_RECORD_H
 #define DECREE_HOOKS_SETUP_RECORD_H
 
-#include <stdbool.h>
-
 /* Whether the last setup that the host has started for the service had this id, and has succeeded.
  */
 bool setup_record_is_done(const char *directory, const char *service, const char *id);

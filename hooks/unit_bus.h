@@ -2,8 +2,6 @@
 #ifndef DECREE_HOOKS_UNIT_BUS_H
 #define DECREE_HOOKS_UNIT_BUS_H
 
-#include <stdbool.h>
-
 #include "err.h"
 #include "manager.h"
 #include "str_list.h"

@@ -4,8 +4,6 @@
 #ifndef DECREE_HOOKS_UNIT_COMMAND_H
 #define DECREE_HOOKS_UNIT_COMMAND_H
 
-#include <stdbool.h>
-
 #include "str_list.h"
 
 enum unit_verb {

@@ -2,7 +2,6 @@
 #ifndef DECREE_HOOKS_UNIT_PROPERTIES_H
 #define DECREE_HOOKS_UNIT_PROPERTIES_H
 
-#include <stdbool.h>
 #include <systemd/sd-bus.h>
 
 struct unit_properties {

@@ -173,7 +173,7 @@ static void read_layer(struct join *j, struct bytes below)
     }
     j->all->walk(j->r->env->data, j->layer, below, add_key, j);
     for (size_t i = tree_seek(shapes, below);
-         j->ok && i < shapes->n && bytes_starts_with(shapes->entries[i].key, below); i++) {
+        j->ok && i < shapes->n && bytes_starts_with(shapes->entries[i].key, below); i++) {
         if (shape_is_keyless(shape_of(&shapes->entries[i]))) {
             add_leaf(j, (struct leaf){.key = shapes->entries[i].key});
         }

@@ -153,7 +153,7 @@ static bool are_same(const struct node *a, const struct node *b)
 static bool are_same_lists(const struct node_list *a, const struct node_list *b)
 {
     for (const struct node *x = a->first, *y = b->first; x != NULL && y != NULL;
-         x = x->next, y = y->next) {
+        x = x->next, y = y->next) {
         if (!are_same(x, y)) {
             return false;
         }

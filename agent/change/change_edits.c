@@ -11,7 +11,7 @@ enum { SINGLE_TRIES_MAX = 5 }; /* each costs a check, also if the version itself
 
 #define EXCHANGE(a, b)                                                                             \
     do {                                                                                           \
-        __typeof__(a) first_ = (a);                                                                \
+        typeof(a) first_ = (a);                                                                    \
         (a) = (b);                                                                                 \
         (b) = first_;                                                                              \
     } while (0)

@@ -54,7 +54,7 @@ static bool has_original_below(const struct record_set *all, const char *path, s
     _cleanup_free_ char *directory = xstrndup(path, len);
 
     for (size_t i = record_set_seek(all, directory);
-         i < all->n_paths && strncmp(all->paths[i]->path, directory, len) == 0; i++) {
+        i < all->n_paths && strncmp(all->paths[i]->path, directory, len) == 0; i++) {
         if (all->paths[i]->past.origin >= FILE_ADOPTED) {
             return true;
         }

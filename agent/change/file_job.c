@@ -144,8 +144,7 @@ static int reapply(struct change *c, struct err *reterr)
 
 static void run(uv_work_t *request)
 {
-    static int (*const calls[])(struct change * c, struct err * reterr) = {
-        [WORK_SWAP] = change_swap,
+    static int (*const calls[])(struct change *c, struct err *reterr) = {[WORK_SWAP] = change_swap,
         [WORK_ACCEPT] = change_accept,
         [WORK_KEEP] = change_keep,
         [WORK_RESTORE] = change_restore,

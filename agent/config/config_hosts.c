@@ -76,7 +76,7 @@ static const struct config_text *find_copies(const struct loader *l, struct serv
     struct file_hosts *h = &f->hosts;
 
     for (size_t i = tree_seek(all, bytes_str(prefix));
-         i < all->n && bytes_starts_with(all->entries[i].key, bytes_str(prefix)); i++) {
+        i < all->n && bytes_starts_with(all->entries[i].key, bytes_str(prefix)); i++) {
         const struct config_text *copy = &l->bundle->files[all->entries[i].line];
         const char *host = host_of(&all->entries[i]);
 

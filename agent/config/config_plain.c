@@ -54,7 +54,7 @@ static void list_bundled(const struct loader *l, const char *top, struct paths *
     _cleanup_free_ char *prefix = xasprintf("%s/", top + strlen(l->bundle->group) + 1);
 
     for (size_t i = loader_seek(l, prefix);
-         i < l->bundle->n && strncmp(l->sorted[i]->path, prefix, strlen(prefix)) == 0; i++) {
+        i < l->bundle->n && strncmp(l->sorted[i]->path, prefix, strlen(prefix)) == 0; i++) {
         LIST_ADD(ret->list, ret->n) = xasprintf("%s/%s", l->bundle->group, l->sorted[i]->path);
     }
     loader_list_unshared(l, top, &ret->list, &ret->n);

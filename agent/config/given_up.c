@@ -9,7 +9,7 @@
 
 static const char *const words[] = {
     "file", "kept", "moved", "off", "back", "gone", "attrs", "claimed", "lost"};
-_Static_assert(ARRAY_SIZE(words) == GIVEN_UP_LOST + 1, "each kind has a word");
+static_assert(ARRAY_SIZE(words) == GIVEN_UP_LOST + 1, "each kind has a word");
 
 static bool has_dest(enum given_up_kind kind)
 {

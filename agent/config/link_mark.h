@@ -3,7 +3,6 @@
 #ifndef DECREE_AGENT_LINK_MARK_H
 #define DECREE_AGENT_LINK_MARK_H
 
-#include <stdbool.h>
 #include <string.h>
 
 #define SITE_LINK_MARK "{{link}}"

@@ -2,8 +2,6 @@
 #ifndef DECREE_AGENT_ROLLOUT_POLICY_H
 #define DECREE_AGENT_ROLLOUT_POLICY_H
 
-#include <stdbool.h>
-
 enum rollout_mode { ROLLOUT_ALL, ROLLOUT_CANARY, ROLLOUT_COUNT, ROLLOUT_PERCENT };
 
 struct rollout_policy {

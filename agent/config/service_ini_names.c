@@ -14,7 +14,7 @@
 
 static const char *const section_names[] = {"", "[service]", "[file NAME]", "[files NAME]",
     "[tree NAME]", "[unit NAME]", "[job NAME]", "[template]"};
-_Static_assert(ARRAY_SIZE(section_names) == SECTIONS, "a name for each section");
+static_assert(ARRAY_SIZE(section_names) == SECTIONS, "a name for each section");
 
 enum { LABEL_MAX = 64 };
 
@@ -518,7 +518,7 @@ static const struct row rows[] = {
     {"dir", JOB, service_ini_set_dir, 0},
     {"env", JOB, service_ini_set_env, 0},
 };
-_Static_assert(ARRAY_SIZE(rows) <= ROWS_MAX, "`seen` has room for each row");
+static_assert(ARRAY_SIZE(rows) <= ROWS_MAX, "`seen` has room for each row");
 
 static int fail_unknown(struct parser *p, const char *name)
 {
@@ -543,7 +543,7 @@ static int fail_unknown(struct parser *p, const char *name)
 /* A key or a path, which may have the host's name. */
 static bool takes_text(const struct row *row)
 {
-    static int (*const setters[])(struct parser * p, const char *value) = {set_scopes, set_keys,
+    static int (*const setters[])(struct parser *p, const char *value) = {set_scopes, set_keys,
         service_ini_set_src, service_ini_set_copy, service_ini_set_link, service_ini_set_dest,
         set_each, set_prefix, set_when, set_pidfile, set_update, service_ini_set_instances};
 

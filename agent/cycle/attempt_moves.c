@@ -44,7 +44,7 @@ static const struct {
     [ATTEMPT_STARTING_UNITS] = {"starting-units", 0},
     [ATTEMPT_DONE] = {"done", 0},
 };
-_Static_assert(ARRAY_SIZE(states) == ATTEMPT_DONE + 1, "each state has a row");
+static_assert(ARRAY_SIZE(states) == ATTEMPT_DONE + 1, "each state has a row");
 
 void attempt_move(const struct attempt_step *s, enum attempt_state to, enum cycle_work work)
 {

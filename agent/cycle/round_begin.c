@@ -22,7 +22,7 @@ static const struct {
     [CYCLE_ATTEMPTING] = {"attempting", TO(READING) | TO(IDLE)},
     [CYCLE_STOPPED] = {"stopped", 0},
 };
-_Static_assert(ARRAY_SIZE(states) == CYCLE_STOPPED + 1, "each state has a row");
+static_assert(ARRAY_SIZE(states) == CYCLE_STOPPED + 1, "each state has a row");
 
 void round_move(struct round_step *s, enum cycle_state to, enum cycle_work work)
 {

@@ -15,6 +15,7 @@
 #include <limits.h>
 #include <linux/magic.h>
 #include <stdatomic.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/vfs.h>
@@ -70,7 +71,7 @@ static struct timespec next_mtime(const struct place_dir *d, const char *dest)
         return now;
     }
     next.tv_nsec = (live.st_mtim.tv_nsec + STEP_NS) % SECOND_NS;
-    (void)__builtin_add_overflow(live.st_mtim.tv_sec, next.tv_nsec < STEP_NS ? 1 : 0, &next.tv_sec);
+    (void)ckd_add(&next.tv_sec, live.st_mtim.tv_sec, next.tv_nsec < STEP_NS ? 1 : 0);
     if (next.tv_sec != now.tv_sec) {
         return next.tv_sec > now.tv_sec ? next : now;
     }

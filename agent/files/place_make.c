@@ -33,7 +33,7 @@ static int make_parents(int directory, const char *path, size_t at, const struct
     _cleanup_close_ int fd = openat(directory, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
     for (const char *slash; fd >= 0 && (slash = strchr(path + at, '/')) != NULL;
-         at = (size_t)(slash - path) + 1) {
+        at = (size_t)(slash - path) + 1) {
         _cleanup_free_ char *name = xstrndup(path + at, (size_t)(slash - path) - at);
         _cleanup_close_ int parent = TAKE_FD(fd);
         int rc = mkdirat(parent, name, DIRECTORY_MODE) == 0 ? dir_sync_fd(parent) : -errno;

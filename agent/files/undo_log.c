@@ -10,7 +10,7 @@
 
 #include "crc32c.h"
 
-static const char magic[8] = "DECUND01";
+[[gnu::nonstring]] static const char magic[8] = "DECUND01";
 static const char list_name[] = "list";
 
 enum { HEADER_BYTES = sizeof(magic) + 4, DIRECTORIES_MAX = 4096 };

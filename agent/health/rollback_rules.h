@@ -6,8 +6,6 @@
 #ifndef DECREE_AGENT_ROLLBACK_RULES_H
 #define DECREE_AGENT_ROLLBACK_RULES_H
 
-#include <stdbool.h>
-
 enum rollback_kind { ROLLBACK_NONE, ROLLBACK_TESTED, ROLLBACK_FORCED };
 
 /* A service just before the rollback. */

@@ -5,7 +5,6 @@
 #ifndef DECREE_AGENT_SIGN_H
 #define DECREE_AGENT_SIGN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { SIGN_SAMPLES = 20, SIGN_HANG_MEMORY_MS = 90 * 1000 };

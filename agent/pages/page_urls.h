@@ -5,8 +5,6 @@
 #ifndef DECREE_AGENT_PAGE_URLS_H
 #define DECREE_AGENT_PAGE_URLS_H
 
-#include <stdbool.h>
-
 #include "buf.h"
 #include "err.h"
 #include "str_list.h"

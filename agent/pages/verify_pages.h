@@ -5,7 +5,6 @@
 #ifndef DECREE_AGENT_VERIFY_PAGES_H
 #define DECREE_AGENT_VERIFY_PAGES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "alloc.h"

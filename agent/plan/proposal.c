@@ -82,7 +82,7 @@ static void overlay(struct proposal *p, size_t region)
     const struct tree *all = &p->proposed;
 
     for (size_t i = tree_seek(all, mirror_region_start(m, region));
-         i < all->n && bytes_cmp(all->entries[i].key, mirror_region_end(m, region)) < 0; i++) {
+        i < all->n && bytes_cmp(all->entries[i].key, mirror_region_end(m, region)) < 0; i++) {
         const struct tree_entry *e = &all->entries[i];
 
         mirror_push(m, region, bytes_is(e->value, PLAN_DELETE), e->key, bytes_skip(e->value, 1),

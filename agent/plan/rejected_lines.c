@@ -123,7 +123,7 @@ void rejected_lines_explain(const struct rejection *x, struct bytes output, stru
 
     from.wants_origins = true;
     for (size_t n_lines = 0, n_quotes = 0;
-         output.len > 0 && n_lines < LINES_MAX && n_quotes < QUOTES_MAX; n_lines++) {
+        output.len > 0 && n_lines < LINES_MAX && n_quotes < QUOTES_MAX; n_lines++) {
         const struct bytes line = bytes_cut(&output, '\n');
         _cleanup_free_ char *text = xstrndup((const char *)line.data, line.len);
         struct mention m = find_mention(x, text);

@@ -5,7 +5,7 @@
 #include <ctype.h>
 #include <errno.h>
 
-static const char magic[8] = "DECREC01";
+[[gnu::nonstring]] static const char magic[8] = "DECREC01";
 enum { LENGTH_AT = sizeof(magic), CRC_AT = LENGTH_AT + 4, HEADER_BYTES = CRC_AT + 4 };
 
 void record_set_deinit(struct record_set *s)

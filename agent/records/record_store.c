@@ -38,14 +38,14 @@ struct record_store {
 
 #define services_for_each(k, store)                                                                \
     for (struct known_service * (k) = (void *)hmap_iter(&(store)->services, NULL); (k) != NULL;    \
-         (k) = (void *)hmap_iter(&(store)->services, &(k)->node))
+        (k) = (void *)hmap_iter(&(store)->services, &(k)->node))
 
 /* ---- the tables ---- */
 
 static struct known_service *find_service(const struct record_store *store, struct bytes name)
 {
     for (struct hmap_node *n = hmap_first(&store->services, bytes_hash(name)); n != NULL;
-         n = hmap_next_same(n)) {
+        n = hmap_next_same(n)) {
         struct known_service *k = container_of(n, struct known_service, node);
 
         if (bytes_is(name, k->name)) {
@@ -134,7 +134,7 @@ static void choose_by_pattern(const struct record_set *all, const char *pattern,
     _cleanup_free_ char *prefix = xstrndup(pattern, len);
 
     for (size_t i = record_set_seek(all, prefix);
-         i < all->n_paths && strncmp(all->paths[i]->path, prefix, len) == 0; i++) {
+        i < all->n_paths && strncmp(all->paths[i]->path, prefix, len) == 0; i++) {
         is_chosen[i] = true;
     }
 }

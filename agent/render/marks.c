@@ -71,7 +71,7 @@ static void on_reply(void *data, const struct v3_reply *reply)
     }
     while (!list_empty(&m->served)) {
         struct marks_waiter *w = list_entry(m->served.next, struct marks_waiter, link);
-        void (*done)(struct marks_waiter * w) = w->done;
+        void (*done)(struct marks_waiter *w) = w->done;
 
         marks_cancel(w);
         /* etcd knows no marks, and may deny the key. */

@@ -68,7 +68,7 @@ static inline uint64_t run_at(const uint8_t *data)
 {
     uint64_t run;
 
-    _Static_assert(sizeof(run) == MASK_RUN_BYTES, "a run is a number");
+    static_assert(sizeof(run) == MASK_RUN_BYTES, "a run is a number");
     memcpy(&run, data, sizeof(run));
     return run;
 }

@@ -117,8 +117,8 @@ void settings_walk(const struct settings *all, struct bytes from,
         scope_end(start, &w.end);
         w.all.scopes = (struct service_scopes){&all->scopes.scopes[i], 0};
         for (; i < all->scopes.n &&
-             bytes_cmp(bytes_str(all->scopes.scopes[i]), strbuf_bytes(&w.end)) < 0;
-             i++) {
+            bytes_cmp(bytes_str(all->scopes.scopes[i]), strbuf_bytes(&w.end)) < 0;
+            i++) {
             w.all.scopes.n++;
         }
         start = bytes_cmp(start, from) < 0 ? from : start;

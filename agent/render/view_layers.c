@@ -131,7 +131,7 @@ static bool roster(void *data, const char *group, struct bytes *ret)
 
 void view_add_layers(struct view *v, struct template_env *env)
 {
-    _Static_assert(
+    static_assert(
         SITE_HOST_GROUPS_MAX + 3 <= TEMPLATE_LAYERS_MAX, "the host, a foreign group, all hosts");
     env->layers = (struct template_layers){
         v->s->layers.n + 1, v->f->prefix, layer_get, layer_walk, layer_shapes};

@@ -4,7 +4,6 @@
 #ifndef DECREE_BASE_MEMBER_OPTIONS_H
 #define DECREE_BASE_MEMBER_OPTIONS_H
 
-#include <stdbool.h>
 #include <string.h>
 
 /* name: as in decree.conf. */

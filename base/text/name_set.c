@@ -14,7 +14,7 @@ struct entry {
 static const struct entry *find_entry(const struct name_set *set, const char *name, uint64_t hash)
 {
     for (struct hmap_node *node = hmap_first(&set->index, hash); node != NULL;
-         node = hmap_next_same(node)) {
+        node = hmap_next_same(node)) {
         const struct entry *entry = container_of(node, struct entry, node);
 
         if (strcmp(entry->name, name) == 0) {

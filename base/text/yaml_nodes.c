@@ -126,7 +126,7 @@ static int build(struct builder *b, int depth, const struct ynode **ret)
     const char *anchor;
     int rc = 0;
 
-    _Static_assert(TREE_DEPTH_MAX == 64, "the message names the limit");
+    static_assert(TREE_DEPTH_MAX == 64, "the message names the limit");
     if (depth >= TREE_DEPTH_MAX) {
         return refuse(b, "maps and lists nest too deeply: use fewer than 64 levels");
     }

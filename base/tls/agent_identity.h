@@ -2,8 +2,6 @@
 #ifndef DECREE_BASE_AGENT_IDENTITY_H
 #define DECREE_BASE_AGENT_IDENTITY_H
 
-#include <stdbool.h>
-
 /* The name of the host in the certificate, the caller's; NULL for any other certificate. */
 char *agent_identity_name(const char *dir);
 /* Do the files come from a machine with another machine id? Files without this note get it now. */

@@ -11,9 +11,9 @@
 
 #define for_each_file(s, f, g)                                                                     \
     for (struct service * *(s) = (g)->config->services;                                            \
-         (s) != NULL && (s) < (g)->config->services + (g)->config->n; (s)++)                       \
+        (s) != NULL && (s) < (g)->config->services + (g)->config->n; (s)++)                        \
         for (const struct service_file *(f) = (*(s))->files;                                       \
-             (f) < (*(s))->files + (*(s))->n_files; (f)++)
+            (f) < (*(s))->files + (*(s))->n_files; (f)++)
 
 enum claim_rank { NO_CLAIM, BY_TREE_AROUND, BY_SOURCE, BY_SECTION, BY_FILE_OF_TREE, BY_TREE };
 

@@ -19,13 +19,8 @@ int apply_command_run(struct cli *cli, const struct args *args, enum apply_kind 
         FLAG(GATE_INTERVAL), FLAG(IGNORE_FREEZE), FLAG(RESTORE_SIGNER)
 
 #define STRICT_ON_HOSTS                                                                            \
-    {                                                                                              \
-        FLAG_STRICT, "fail if any host is silent, paused or broken, or any other service fails"    \
-    }
+    {FLAG_STRICT, "fail if any host is silent, paused or broken, or any other service fails"}
 #define TIMEOUT_OF_WAVES                                                                           \
-    {                                                                                              \
-        FLAG_WAIT_TIMEOUT,                                                                         \
-            "roll all hosts back if the waves, or a silent host, take longer than this"            \
-    }
+    {FLAG_WAIT_TIMEOUT, "roll all hosts back if the waves, or a silent host, take longer than this"}
 
 #endif

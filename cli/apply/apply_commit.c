@@ -324,7 +324,7 @@ int apply_check_unchanged(struct apply *a)
 static bool changes_secret(const struct apply *a)
 {
     for (const struct tree_entry *e = a->change.writes.entries;
-         e < a->change.writes.entries + a->change.writes.n; e++) {
+        e < a->change.writes.entries + a->change.writes.n; e++) {
         if (tree_find(&a->store.last.secrets.values, e->key) != NULL ||
             tree_find(&a->change.secrets.supplied.values, e->key) != NULL) {
             return true;
@@ -342,7 +342,7 @@ static void add_findings(const struct apply *a, json_t *list)
         json_array_append_new(list, report_deletion(oldest->time_ms));
     }
     for (const struct site_group *g = a->change.site.groups;
-         g < a->change.site.groups + a->change.site.n_groups; g++) {
+        g < a->change.site.groups + a->change.site.n_groups; g++) {
         _cleanup_free_ char *proof = texts_have(a->touched, g->name) ? apply_proof(a, g) : NULL;
 
         if (proof != NULL) {

@@ -131,7 +131,7 @@ static void add_service(struct tree *services, const char *group, const char *se
 static void list_redefined(const struct apply *a, struct tree *ret)
 {
     for (const struct site_group *g = a->change.site.groups;
-         g < a->change.site.groups + a->change.site.n_groups; g++) {
+        g < a->change.site.groups + a->change.site.n_groups; g++) {
         _cleanup_arena_ struct arena memory = {0};
         const struct texts services = changeset_redefined(&a->change, g, &memory);
 

@@ -156,7 +156,7 @@ int apply_upload_pieces(struct apply *a)
     _cleanup_(parts_deinit) struct parts p = parts_begin(a);
 
     for (const struct site_group *g = a->change.site.groups;
-         g < a->change.site.groups + a->change.site.n_groups; g++) {
+        g < a->change.site.groups + a->change.site.n_groups; g++) {
         /* Skip a new group, since setting up the first group deletes all keys of the site. */
         if (snapshot_group(&a->store, g->name)->is_listed) {
             use_pieces(&p, g->name, &g->bundle.pieces);

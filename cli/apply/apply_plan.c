@@ -46,7 +46,7 @@ static struct texts propose_groups(struct apply *a)
     _cleanup_strbuf_ struct strbuf empty = {0};
 
     for (const struct site_group *g = a->change.site.groups;
-         g < a->change.site.groups + a->change.site.n_groups; g++) {
+        g < a->change.site.groups + a->change.site.n_groups; g++) {
         if (apply_proposes(a, g) && !apply_awaits_grant(a, g->name)) {
             propose_group(a, g->name, packed_stored(&g->bundle), &names);
             apply_propose_pieces(a, g);

@@ -301,7 +301,7 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
         }
     }
     for (size_t i = 0; i < a->change.writes.n && (p.is_forced || p.services.n + p.settled.n > 0);
-         i++) {
+        i++) {
         const struct bytes key = a->change.writes.entries[i].key;
         const bool is_deleted = a->change.writes.entries[i].is_deleted;
 

@@ -93,7 +93,7 @@ int apply_sign(struct apply *a, enum statement_purpose purpose)
     }
     statement.serial = signed_store_serial(&s->store, s->trust, (int64_t)clock_wall_ms());
     for (const struct site_group *g = a->change.site.groups;
-         g < a->change.site.groups + a->change.site.n_groups; g++) {
+        g < a->change.site.groups + a->change.site.n_groups; g++) {
         pairs_add(&a->memory, &statement.bundles, g->name,
             statement_digest(&a->memory, strbuf_bytes(&g->bundle.whole)));
     }

@@ -86,7 +86,7 @@ static void compare_groups(struct search *x)
         const struct tree_span values = tree_below(&x->c->site.values, bytes_str(layer));
 
         for (const struct tree_entry *e = values.first;
-             e != values.end && x->n_warnings < WARNINGS_MAX; e++) {
+            e != values.end && x->n_warnings < WARNINGS_MAX; e++) {
             compare_value(x, e, x->groups[1 - i]);
         }
     }

@@ -92,7 +92,7 @@ bool rpc_await(struct rpc_request *q, int wait_ms)
     const int fd = heeds_interrupts(q) ? q->rpc->signal_fd : -1;
 
     for (uint64_t now_ms = clock_boot_ms(); !q->answer.done && now_ms < until_ms;
-         now_ms = clock_boot_ms()) {
+        now_ms = clock_boot_ms()) {
         if (rpc_wait_loop(q->rpc, fd, wait_ms < 0 ? -1 : (int)(until_ms - now_ms)) != 0) {
             break;
         }

@@ -17,7 +17,7 @@ static void gap_deinit(struct gap *gap)
 
 #define set_for_each(key, set)                                                                     \
     for (const char *(key) = json_object_iter_key(json_object_iter(set)); (key) != NULL;           \
-         (key) = json_object_iter_key(json_object_iter_next(set, json_object_key_to_iter(key))))
+        (key) = json_object_iter_key(json_object_iter_next(set, json_object_key_to_iter(key))))
 
 /* ---- the role and the site ---- */
 

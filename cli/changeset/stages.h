@@ -78,9 +78,9 @@ void tree_undo(
 
 #define for_each_undone(v, c)                                                                      \
     for (const struct version_record *(v) = (c)->back.undone;                                      \
-         (v) < (c)->store->versions.all + (c)->store->versions.n &&                                \
-         (v)->number > (c)->back.target->number;                                                   \
-         (v)++)
+        (v) < (c)->store->versions.all + (c)->store->versions.n &&                                 \
+        (v)->number > (c)->back.target->number;                                                    \
+        (v)++)
 
 /* ---- target.c ---- */
 

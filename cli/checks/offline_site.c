@@ -35,7 +35,7 @@ static void make_up_roster(const struct site *s, struct tree *ret)
 static bool has_given_keys(const struct tree *t, struct bytes start)
 {
     for (size_t i = tree_seek(t, start); i < t->n && bytes_starts_with(t->entries[i].key, start);
-         i++) {
+        i++) {
         if (!site_is_default(&t->entries[i]) || t->entries[i].key.len > start.len) {
             return true;
         }

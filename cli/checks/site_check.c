@@ -242,9 +242,9 @@ static bool try_layers(
     bool ret = false;
 
     for (size_t i = tree_seek(&site->files, BYTES_LITERAL(SITE_HOSTS_DIRECTORY "/"));
-         i < site->files.n &&
-         bytes_starts_with(site->files.entries[i].key, BYTES_LITERAL(SITE_HOSTS_DIRECTORY "/"));
-         i++) {
+        i < site->files.n &&
+        bytes_starts_with(site->files.entries[i].key, BYTES_LITERAL(SITE_HOSTS_DIRECTORY "/"));
+        i++) {
         const char *path = (const char *)site->files.entries[i].key.data,
                    *file = strchr(path, '/') + 1;
         _cleanup_free_ char *name = xstrndup(file, strlen(file) - strlen(".yaml"));

@@ -100,7 +100,7 @@ static bool shows_through(const struct tree *values, struct bytes list, const ch
         xasprintf("%s%s/", layer, (const char *)layered_key_parse(list).setting.data);
 
     for (size_t i = tree_seek(values, bytes_str(lower));
-         i < values->n && bytes_starts_with(values->entries[i].key, bytes_str(lower)); i++) {
+        i < values->n && bytes_starts_with(values->entries[i].key, bytes_str(lower)); i++) {
         if (!has_key_below(
                 values, list, (const char *)values->entries[i].key.data + strlen(lower) - 1)) {
             return true;
@@ -124,7 +124,7 @@ static bool is_mixed(const struct site *s, struct bytes list)
 
 static void add_shape_traps(struct lint *l, const struct tree *shapes)
 {
-    _Static_assert(ORDERED_ITEMS_MAX == 10, "the position below");
+    static_assert(ORDERED_ITEMS_MAX == 10, "the position below");
     const struct site *s = l->site;
 
     for (const struct tree_entry *e = shapes->entries; e < shapes->entries + shapes->n; e++) {
@@ -179,7 +179,7 @@ static const char *after_match(const char *pattern, const char *setting)
     size_t len = 0;
 
     for (const char *slash = setting; (slash = strchr(slash, '/')) != NULL && pattern[len] != '\0';
-         slash++) {
+        slash++) {
         len += 1 + strcspn(pattern + len + 1, "/");
     }
     start = xstrndup(pattern, len);
@@ -231,7 +231,7 @@ static void try_traps(
     struct lint *l, const struct template_read *read, const char *pattern, struct bytes start)
 {
     for (size_t i = tree_seek(&l->traps, start);
-         i < l->traps.n && bytes_starts_with(l->traps.entries[i].key, start); i++) {
+        i < l->traps.n && bytes_starts_with(l->traps.entries[i].key, start); i++) {
         const struct tree_entry *e = &l->traps.entries[i];
         const char *setting = (const char *)e->key.data, *rest = after_match(pattern, setting);
         const enum trap trap = e->key.data[e->key.len - 1];
@@ -494,7 +494,7 @@ static void lint_values(struct lint *l)
     size_t n = 0;
 
     for (const struct tree_entry *e = s->values.entries;
-         e < s->values.entries + s->values.n && n < VALUE_WARNINGS_MAX; e++) {
+        e < s->values.entries + s->values.n && n < VALUE_WARNINGS_MAX; e++) {
         const enum shape_kind kind = shapes_find(&s->shapes, e->key).kind;
 
         if (kind != SHAPE_VERBATIM && kind != SHAPE_TEMPLATE && has_jinja(e->value)) {

@@ -322,7 +322,7 @@ static char *find_read_name(struct typos *t, const struct tree_entry *e)
     const bool is_loose = k.host.len > 0;
 
     for (const struct tree_entry *read = reads.first;
-         read != reads.end && t->n_comparisons < COMPARISONS_MAX; read++) {
+        read != reads.end && t->n_comparisons < COMPARISONS_MAX; read++) {
         const char *rest = (const char *)read->key.data + at;
         _cleanup_free_ char *name = xstrndup(rest, strcspn(rest, "/"));
 

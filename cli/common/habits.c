@@ -1,7 +1,6 @@
 /* Some of the words are real commands, which concern single keys. */
 #include "habits.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "alloc.h"

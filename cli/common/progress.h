@@ -3,7 +3,6 @@
 #define DECREE_CLI_PROGRESS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "fleet_json.h"

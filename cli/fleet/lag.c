@@ -69,7 +69,7 @@ static int read_ranges(const struct lag *lag, void **iterator, size_t n_max, str
     int r;
 
     for (; *iterator != NULL && json_array_size(operations) < n_max;
-         *iterator = json_object_iter_next(lag->now, *iterator)) {
+        *iterator = json_object_iter_next(lag->now, *iterator)) {
         json_t *request = request_for(json_object_iter_key(*iterator),
             json_pack("{s:s, s:s, s:i, s:b}", "sort_target", "MOD", "sort_order", "DESCEND",
                 "limit", 1, "keys_only", 1));
@@ -240,7 +240,7 @@ static int mark_service(const struct lag *lag, struct service_line *service, str
     int r = 0;
 
     for (size_t i = 0;
-         r == 0 && !is_behind && (range = next_range(service, &i, &memory)) != NULL;) {
+        r == 0 && !is_behind && (range = next_range(service, &i, &memory)) != NULL;) {
         const json_t *now = json_object_get(lag->now, range);
         const json_t *newest = json_array_get(json_object_get(now, "kvs"), 0);
         const struct tally *count = tallies_find(service->key_counts, range);

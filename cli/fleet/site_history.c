@@ -83,7 +83,7 @@ void site_history_print(const struct site_state *s)
     bool has_unwritten = false;
 
     for (const struct site_entry *e = s->timeline.entries; e < s->timeline.entries + s->timeline.n;
-         e++) {
+        e++) {
         const struct checkout *from = &e->record.checkout;
         _cleanup_free_ char *number = site_entry_shown_cell(s, e), *changes = describe(e);
 

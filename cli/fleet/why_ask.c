@@ -219,7 +219,7 @@ int why_ask(struct rpc *rpc, const struct why_question *q, struct err *reterr)
     int r;
 
     for (void *it = json_object_iter(q->rows); it != NULL;
-         it = json_object_iter_next(q->rows, it)) {
+        it = json_object_iter_next(q->rows, it)) {
         (void)json_object_set_new(awaited, json_object_iter_key(it), json_true());
     }
     if (!seal_keys_make(&a.keys)) {

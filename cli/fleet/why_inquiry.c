@@ -71,7 +71,7 @@ int inquiry_ask(const struct inquiry *x, struct rpc *rpc, struct err *reterr)
     int first = 0, r = 0;
 
     for (void *it = json_object_iter(all); it != NULL && r != RPC_INTERRUPTED && r != CMD_SAID_NO;
-         it = json_object_iter_next(all, it)) {
+        it = json_object_iter_next(all, it)) {
         const json_t *question = json_object_iter_value(it);
         const struct why_question q = {v3_text(question, "service"), x->is_of_plan, x->apply,
             json_object_get(question, "proofs"), .rows = json_object_get(question, "rows")};

@@ -95,7 +95,7 @@ static struct install_network network_of(struct arena *a, struct bytes text)
         .configured = place_of(a, word_of(a, text, "peer_url"), false)};
 
     for (struct bytes rest = install_answer(text, "addresses");
-         rest.len > 0 && n.own.n < ADDRESSES_MAX;) {
+        rest.len > 0 && n.own.n < ADDRESSES_MAX;) {
         const char *address = keep_word(a, bytes_cut(&rest, ' '));
 
         if (address[0] != '\0' && !texts_have(n.own, address)) {

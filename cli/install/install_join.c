@@ -60,7 +60,7 @@ bool join_flags_parse(struct arena *a, const char *command, struct join_flags *r
         return false;
     }
     for (const char *word = take_word(a, &command); strcmp(word, "--join") != 0;
-         word = take_word(a, &command)) {
+        word = take_word(a, &command)) {
         if (strcmp(word, "--role=agent") == 0 || strcmp(word, "--services-from-store") == 0) {
             texts_add(a, &ret->words, word);
         } else if (!take_option(a, word, &command, ret)) {

@@ -11,7 +11,7 @@ enum {
     PERIOD_MS_MIN = 10 * 1000, /* a slow answer of a member must not look like a wrong clock */
     DAY_MS = 24 * 60 * 60 * 1000,
 };
-_Static_assert((int)CALENDAR_BYTES_MAX < (int)JOB_CALENDAR_SIZE, "a schedule holds any calendar");
+static_assert((int)CALENDAR_BYTES_MAX < (int)JOB_CALENDAR_SIZE, "a schedule holds any calendar");
 
 /* A day, if no later time is known. */
 static int64_t time_between(int64_t from_ms, int64_t to_ms)

@@ -2,7 +2,6 @@
 #ifndef DECREE_CLI_DESCENDANTS_H
 #define DECREE_CLI_DESCENDANTS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 bool descendants_are_visible(void);

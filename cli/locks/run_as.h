@@ -3,8 +3,6 @@
 #ifndef DECREE_CLI_RUN_AS_H
 #define DECREE_CLI_RUN_AS_H
 
-#include <stdbool.h>
-
 #include "err.h"
 #include "str_list.h"
 

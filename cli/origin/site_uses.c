@@ -122,7 +122,7 @@ json_t *site_uses_of_path(const struct site *s, const char *path)
             const struct service *service = g->config->services[i];
 
             for (const struct service_file *f = service->files;
-                 f < service->files + service->n_files; f++) {
+                f < service->files + service->n_files; f++) {
                 if (site_dest_matches(f->dest, path)) {
                     (void)json_array_append_new(rows, describe_section(service, f, path));
                 }

@@ -303,7 +303,7 @@ void plan_answers_warnings(const struct plan_answers *a, struct strbuf *out)
 
     for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
         for (const struct plan_line *l = h->answer.lines; l < h->answer.lines + h->answer.n_lines;
-             l++) {
+            l++) {
             for (size_t i = 0; i < l->warnings.n; i++) {
                 _cleanup_free_ char *line = text_escaped(bytes_make(
                     l->warnings.items[i], strnlen(l->warnings.items[i], NOTE_BYTES_MAX)));
@@ -499,7 +499,7 @@ static char *troubles_id(const struct plan_host *h)
     struct strbuf id = {0};
 
     for (const struct plan_line *l = h->answer.lines; l < h->answer.lines + h->answer.n_lines;
-         l++) {
+        l++) {
         if (is_trouble(l)) {
             strbuf_printf(&id, "%s %s\n", l->service, result_of_row(l));
         }
@@ -527,7 +527,7 @@ static void print_troubles(const struct plan_answers *a, FILE *out)
         _cleanup_free_ char *names = names_shorten(hosts->items, hosts->n);
 
         for (const struct plan_line *l = h->answer.lines;
-             l < h->answer.lines + h->answer.n_lines && n_rows < TROUBLES_MAX; l++) {
+            l < h->answer.lines + h->answer.n_lines && n_rows < TROUBLES_MAX; l++) {
             if (is_trouble(l)) {
                 add_cell(t, names);
                 add_cell(t, l->service);

@@ -50,7 +50,7 @@ static char *describe_answer(const struct plan_host *h)
     struct strbuf id = {0};
 
     for (const struct plan_line *l = h->answer.lines; l < h->answer.lines + h->answer.n_lines;
-         l++) {
+        l++) {
         if (!is_shown(l)) {
             continue;
         }

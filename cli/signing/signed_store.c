@@ -182,7 +182,7 @@ const char *signed_store_former_name(const struct signed_store *s, const char *k
     const char *name = NULL;
 
     for (size_t i = 0; i < s->history.n && s->history.items[i].serial < serial && name == NULL;
-         i++) {
+        i++) {
         name = pairs_get(s->history.items[i].signers, key);
     }
     return name;

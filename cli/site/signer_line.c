@@ -151,8 +151,8 @@ int signer_line_parse(struct bytes line, struct signer_line *ret, struct err *re
             "only # begins a comment. To remove this key, delete the line, or begin it with #");
     }
     for (size_t n = 0;
-         !ssh_key_type_is_known(word) && !bytes_starts_with(line, BYTES_LITERAL(BASE64_START));
-         n++) {
+        !ssh_key_type_is_known(word) && !bytes_starts_with(line, BYTES_LITERAL(BASE64_START));
+        n++) {
         if (n == ARRAY_SIZE(before)) {
             return err_set(reterr, -EINVAL,
                 "this is not a line of a .pub file, of allowed_signers or of authorized_keys. Copy "

@@ -423,7 +423,7 @@ static size_t collect_files(const struct site *s, struct site_group *g)
     size_t bytes = 0, n = 0;
 
     for (size_t i = tree_seek(&s->files, bytes_str(prefix));
-         i < s->files.n && bytes_starts_with(s->files.entries[i].key, bytes_str(prefix)); i++) {
+        i < s->files.n && bytes_starts_with(s->files.entries[i].key, bytes_str(prefix)); i++) {
         struct tree_entry e = s->files.entries[i];
 
         if (!site_is_values_file((const char *)e.key.data)) {

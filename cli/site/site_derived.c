@@ -34,7 +34,7 @@ char *site_host_of_key(const char *scope, const char *key)
     size_t len = 0;
 
     for (const char *slash = scope; (slash = strchr(slash, '/')) != NULL && key[len] != '\0';
-         slash++) {
+        slash++) {
         len += 1 + strcspn(key + len + 1, "/");
     }
     path = xstrndup(key, len);
@@ -58,7 +58,7 @@ static void add_shared(
         }
     }
     for (size_t i = tree_seek(shapes, start);
-         i < shapes->n && bytes_starts_with(shapes->entries[i].key, start); i++) {
+        i < shapes->n && bytes_starts_with(shapes->entries[i].key, start); i++) {
         const struct tree_entry *e = &shapes->entries[i];
         _cleanup_free_ char *host =
             word != NULL ? site_host_of_key(scope, (const char *)e->key.data) : NULL;
@@ -154,7 +154,7 @@ static void derive_roster(
     _cleanup_strbuf_ struct strbuf lines = {0};
 
     for (size_t i = tree_seek(roster, bytes_str(prefix));
-         i < roster->n && bytes_starts_with(roster->entries[i].key, bytes_str(prefix)); i++) {
+        i < roster->n && bytes_starts_with(roster->entries[i].key, bytes_str(prefix)); i++) {
         strbuf_append_bytes(&lines, roster->entries[i].value);
     }
     tree_add(ret, (struct tree_entry){.key = bytes_str(key), .value = strbuf_bytes(&lines)});

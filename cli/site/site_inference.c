@@ -31,7 +31,7 @@ static bool has_keys(struct bytes lines)
     size_t len = 0;
 
     for (struct bytes rest = lines;
-         rest.len > 0 && rest.data[strspn((const char *)rest.data, " \t")] != '[';) {
+        rest.len > 0 && rest.data[strspn((const char *)rest.data, " \t")] != '[';) {
         (void)bytes_cut(&rest, '\n');
         len = lines.len - rest.len;
     }
@@ -49,7 +49,7 @@ static bool has_keys(struct bytes lines)
 static const struct service_file *find_section(const struct service *service, int line)
 {
     for (const struct service_file *f = service->files; f < service->files + service->n_files;
-         f++) {
+        f++) {
         if (f->line == line && f->purpose == PURPOSE_SECTION) {
             return f;
         }

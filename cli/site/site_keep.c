@@ -121,7 +121,7 @@ static void name_read_values(const struct keeping *k, const json_t *kept, struct
     size_t n = 0;
 
     for (const struct tree_entry *e = k->kept.values.entries;
-         e < k->kept.values.entries + k->kept.values.n && n < WARNINGS_MAX; e++) {
+        e < k->kept.values.entries + k->kept.values.n && n < WARNINGS_MAX; e++) {
         for (const struct site_group *g = k->s->groups; g < k->s->groups + k->s->n_groups; g++) {
             const char *reader = site_group_reader(g, e->key);
 

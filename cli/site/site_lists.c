@@ -141,7 +141,7 @@ static void add_scope(struct making *m, const char *for_any_host, struct tree *l
     const bool is_of_hosts = start.len < strlen(scope);
 
     for (size_t i = tree_seek(&m->entries, start);
-         i < m->entries.n && bytes_starts_with(m->entries.entries[i].key, start); i++) {
+        i < m->entries.n && bytes_starts_with(m->entries.entries[i].key, start); i++) {
         const struct tree_entry *e = &m->entries.entries[i];
         const bool is_shared = layered_key_parse(e->key).setting.len == e->key.len;
         _cleanup_free_ char *host =
@@ -207,7 +207,7 @@ static size_t make_host_list(struct making *m, size_t at, struct tree *derived)
     struct digest digest;
 
     for (; at < m->of_hosts.n && strcmp(host, (const char *)m->of_hosts.entries[at].key.data) == 0;
-         at++) {
+        at++) {
         struct tree_entry e = m->of_hosts.entries[at];
 
         e.key = bytes_skip(e.key, strlen(host) + 1);

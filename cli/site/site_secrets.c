@@ -147,7 +147,7 @@ static const char *find_hidden(const struct tree *by_setting, struct bytes start
     const struct layered_key value = layered_key_parse(e->key);
 
     for (size_t i = tree_seek(by_setting, start);
-         i < by_setting->n && bytes_starts_with(by_setting->entries[i].key, start); i++) {
+        i < by_setting->n && bytes_starts_with(by_setting->entries[i].key, start); i++) {
         const char *setting = (const char *)by_setting->entries[i].key.data;
         const struct layered_key secret =
             layered_key_parse(bytes_str(setting + strlen(setting) + 1));
@@ -263,7 +263,7 @@ int site_check_marks(
             !marks_any(mark, secrets);
 
         for (const struct tree_entry *e = s->values.entries;
-             is_idle && e < s->values.entries + s->values.n; e++) {
+            is_idle && e < s->values.entries + s->values.n; e++) {
             _cleanup_free_ char *meant = near_miss(text, layered_key_parse(e->key).setting);
 
             if (meant != NULL && !secret_is_marked(known, e->key) &&

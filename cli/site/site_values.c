@@ -268,7 +268,7 @@ static void copy_layer(
     const struct tree *all, const char *layer, bool of_defaults, struct tree *ret)
 {
     for (size_t i = tree_seek(all, bytes_str(layer));
-         i < all->n && bytes_starts_with(all->entries[i].key, bytes_str(layer)); i++) {
+        i < all->n && bytes_starts_with(all->entries[i].key, bytes_str(layer)); i++) {
         struct tree_entry e = all->entries[i];
 
         if (site_is_default(&e) == of_defaults &&

@@ -245,7 +245,7 @@ int trunk_turn(struct trunk *t, struct pollfd *others, size_t n_others, int wait
         others[i].revents = slots[first_other + i].revents;
     }
     for (size_t i = t->n_streams; i > 0;
-         i--) { /* the last stream fills the gap of a closed stream */
+        i--) { /* the last stream fills the gap of a closed stream */
         serve_stream(t, t->streams[i - 1], slots[SLOT_STREAMS + i - 1]);
     }
     if (slots[SLOT_IN].revents != 0) {

@@ -3,8 +3,6 @@
 #ifndef DECREE_CLI_TUNNEL_H
 #define DECREE_CLI_TUNNEL_H
 
-#include <stdbool.h>
-
 #include "err.h"
 
 #define TUNNEL_VARIABLE "DECREE_SSH"

@@ -18,7 +18,7 @@ static size_t append_items(const struct list_diff *d, const struct tree *t, stru
     strbuf_append_bytes(&prefix, d->list);
     strbuf_append_char(&prefix, '/');
     for (size_t i = tree_seek(t, strbuf_bytes(&prefix));
-         i < t->n && bytes_starts_with(t->entries[i].key, strbuf_bytes(&prefix)); i++) {
+        i < t->n && bytes_starts_with(t->entries[i].key, strbuf_bytes(&prefix)); i++) {
         struct bytes field = bytes_skip(t->entries[i].key, prefix.len);
         size_t position;
 

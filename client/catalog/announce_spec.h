@@ -2,8 +2,6 @@
 #ifndef DECREE_CLIENT_ANNOUNCE_SPEC_H
 #define DECREE_CLIENT_ANNOUNCE_SPEC_H
 
-#include <stdbool.h>
-
 #include "err.h"
 
 enum announce_field {

@@ -3,8 +3,6 @@
 #ifndef DECREE_CLIENT_HEALTH_URL_H
 #define DECREE_CLIENT_HEALTH_URL_H
 
-#include <stdbool.h>
-
 #include "alloc.h"
 
 /* All texts are owned. */

@@ -40,7 +40,7 @@ static struct consul_path path_of(const struct absence *a)
 static struct absence *find(const struct consul *c, struct bytes key, bool is_list)
 {
     for (struct hmap_node *it = hmap_first(&c->absences.by_key, bytes_hash(key)); it != NULL;
-         it = hmap_next_same(it)) {
+        it = hmap_next_same(it)) {
         struct absence *a = container_of(it, struct absence, node);
 
         if (bytes_is(key, a->key) && a->is_list == is_list) {

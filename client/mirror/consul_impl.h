@@ -109,7 +109,7 @@ struct consul {
     struct mirror *mirror;
     struct consul_group {
         bool is_loaded, has_news;
-    } * groups;      /* owned; by the numbers of the mirror */
+    } *groups;       /* owned; by the numbers of the mirror */
     bool needs_load; /* some group may be complete now */
     bool has_node_news;
     int64_t revision;

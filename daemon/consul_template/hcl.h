@@ -3,8 +3,6 @@
 #ifndef DECREE_DAEMON_HCL_H
 #define DECREE_DAEMON_HCL_H
 
-#include <stdbool.h>
-
 #include "bytes.h"
 #include "err.h"
 

@@ -127,8 +127,8 @@ static bool serve(struct gateway_stream *s)
     size_t used = 1;
 
     for (int i = 0; i < REQUESTS_AT_ONCE && used > 0 && rest.len > 0 && !s->is_held &&
-         !s->is_ending && s->output.len < OUTPUT_PAUSE_BYTES;
-         i++) {
+        !s->is_ending && s->output.len < OUTPUT_PAUSE_BYTES;
+        i++) {
         used = p->on_input(p->data, s, rest);
         if (used > 0) {
             rest = bytes_skip(rest, used);

@@ -138,7 +138,7 @@ static bool find_node(struct lookup *l, const char *name)
     bool exists = false;
 
     for (const struct dns_index_record *r = NULL;
-         (r = dns_index_next(&l->catalog->index, r)) != NULL;) {
+        (r = dns_index_next(&l->catalog->index, r)) != NULL;) {
         if (r->host != NULL && is_end_of(r->host, name)) {
             exists = true;
             if (strlen(r->host) == strlen(name) &&

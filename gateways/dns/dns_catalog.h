@@ -12,11 +12,9 @@
 #include "dns_index.h"
 
 #define DNS_CATALOG_KEEP_SILENT_OPTION                                                             \
-    {                                                                                              \
-        "keep-silent", "yes|no", "yes",                                                            \
-            "if three or more instances fall silent together and none is left, DNS names them "    \
-            "for up to an hour"                                                                    \
-    }
+    {"keep-silent", "yes|no", "yes",                                                               \
+        "if three or more instances fall silent together and none is left, DNS names them "        \
+        "for up to an hour"}
 
 struct dns_catalog {
     /* The owner may set these two first. entry is NULL if the key is gone. */

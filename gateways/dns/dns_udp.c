@@ -10,7 +10,7 @@ struct slot {
     struct sockaddr_in6 peer;
     struct iovec in, out;
     struct strbuf reply;
-    _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in6_pktinfo))];
+    alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct in6_pktinfo))];
     uint8_t query[DNS_QUERY_BYTES_MAX + 1]; /* the further byte shows that a query is too long */
 };
 

@@ -12,7 +12,7 @@ enum {
     RECORDS_MAX = 4, /* behind a question: OPT, TSIG, and the SOA of an IXFR */
 };
 
-_Static_assert(offsetof(struct dns_question, name) == 8, "a key has no padding");
+static_assert(offsetof(struct dns_question, name) == 8, "a key has no padding");
 
 /* ---- queries ---- */
 

@@ -2,8 +2,6 @@
 #ifndef DECREE_HOOKS_JOB_PATH_H
 #define DECREE_HOOKS_JOB_PATH_H
 
-#include <stdbool.h>
-
 /* True for "~" and "~/PATH". */
 bool job_path_is_in_home(const char *dir);
 /* Replaces such a ~ by the home. */

@@ -2,8 +2,6 @@
 #ifndef DECREE_HOOKS_JOB_SHELL_H
 #define DECREE_HOOKS_JOB_SHELL_H
 
-#include <stdbool.h>
-
 #include "err.h"
 
 #define JOB_SHELL "/bin/sh"

@@ -2,8 +2,6 @@
 #ifndef DECREE_HOOKS_UNIT_CHECK_H
 #define DECREE_HOOKS_UNIT_CHECK_H
 
-#include <stdbool.h>
-
 #include "str_list.h"
 
 /* Skips absent files and masked units. */

@@ -7,8 +7,6 @@
 #ifndef DECREE_HOOKS_UNIT_HELPER_H
 #define DECREE_HOOKS_UNIT_HELPER_H
 
-#include <stdbool.h>
-
 #include "macros.h"
 
 #define UNITS_CHECK "units:check"

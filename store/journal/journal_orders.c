@@ -47,7 +47,7 @@ static struct journal_place first_kept_place(const struct journal_ring *ring)
     (void)journal_ring_read(ring, oldest, &records);
     d = dec_make(strbuf_bytes(&records));
     for (const uint8_t *at = d.p; place.index == 0 && journal_record_decode(&d, &unused);
-         at = d.p) {
+        at = d.p) {
         place = journal_record_place(at);
     }
     return place;

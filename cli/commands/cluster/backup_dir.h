@@ -3,7 +3,6 @@
 #ifndef DECREE_CLI_BACKUP_DIR_H
 #define DECREE_CLI_BACKUP_DIR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "err.h"

@@ -17,7 +17,7 @@ static int find_groups(struct apply *a, struct texts *ret)
     const char *name = a->options.restarted;
 
     for (const struct site_group *g = a->change.site.groups;
-         g < a->change.site.groups + a->change.site.n_groups; g++) {
+        g < a->change.site.groups + a->change.site.n_groups; g++) {
         if (json_object_get(g->digests, name) != NULL) {
             texts_add(&a->memory, ret, g->name);
         }

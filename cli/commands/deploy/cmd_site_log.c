@@ -142,7 +142,7 @@ static int show_version(const struct cli *cli, const struct site_state *s, int64
     size_t n = 0, n_left_out = 0;
 
     for (const struct site_entry *e = s->timeline.entries; e < s->timeline.entries + s->timeline.n;
-         e++) {
+        e++) {
         _cleanup_strbuf_ struct strbuf diff = {0};
         int r;
 

@@ -93,7 +93,7 @@ static void print_rows(const json_t *rows)
                  bytes_str(*output != '\0' && previous != NULL && strcmp(previous, output) == 0
                          ? "(the same output)"
                          : output);
-             rest.len > 0;) {
+            rest.len > 0;) {
             struct bytes line = bytes_cut(&rest, '\n');
 
             (void)printf("    %.*s\n", (int)line.len, (const char *)line.data);

@@ -171,7 +171,7 @@ void zk_sessions_take_marker(struct zk_server *z, const struct zk_kv *kv)
         zk_turns_pause(&z->turns, kv->value);
     }
     for (struct hmap_node *it = hmap_first(&z->sessions, hmap_hash_u64((uint64_t)id)); it != NULL;
-         it = hmap_next_same(it)) {
+        it = hmap_next_same(it)) {
         struct zk_session *s = container_of(it, struct zk_session, by_id);
 
         if (s->lease.id == id) {

@@ -36,7 +36,7 @@ struct zk_draft *zk_draft_of(struct zk_drafts *all, struct bytes path)
     struct zk_draft *d;
 
     for (struct hmap_node *it = hmap_first(&all->by_path, hash); it != NULL;
-         it = hmap_next_same(it)) {
+        it = hmap_next_same(it)) {
         d = container_of(it, struct zk_draft, by_path);
         if (bytes_eq(d->path, path)) {
             return d;

@@ -15,7 +15,7 @@
 struct zk_node *zk_tree_find(const struct zk_tree *t, struct bytes path)
 {
     for (struct hmap_node *it = hmap_first(&t->nodes, bytes_hash(path)); it != NULL;
-         it = hmap_next_same(it)) {
+        it = hmap_next_same(it)) {
         struct zk_node *n = container_of(it, struct zk_node, by_path);
 
         if (bytes_eq(zk_node_path(n), path)) {

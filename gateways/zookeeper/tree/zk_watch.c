@@ -23,7 +23,7 @@ struct watch {
 static struct watched_path *find_path(const struct zk_watches *all, struct bytes path)
 {
     for (struct hmap_node *it = hmap_first(&all->paths, bytes_hash(path)); it != NULL;
-         it = hmap_next_same(it)) {
+        it = hmap_next_same(it)) {
         struct watched_path *p = container_of(it, struct watched_path, by_path);
 
         if (bytes_eq(bytes_make(p->text, p->len), path)) {
@@ -44,7 +44,7 @@ static struct watch *find_watch(
     const struct zk_watches *all, const struct zk_watcher *by, const struct watched_path *p)
 {
     for (struct hmap_node *it = hmap_first(&all->watches, pair_hash(by, p)); it != NULL;
-         it = hmap_next_same(it)) {
+        it = hmap_next_same(it)) {
         struct watch *w = container_of(it, struct watch, by_pair);
 
         if (w->watcher == by && w->path == p) {
@@ -172,7 +172,7 @@ void zk_watches_fire(void *watches, const struct zk_notice *notice)
     all->events++;
     fire_at(all, notice->path, kinds[notice->event] | ZK_WATCH_PERSISTENT, notice);
     for (struct bytes above = notice->path;
-         above.len > 1 && notice->event != ZK_CHILDREN_CHANGED;) {
+        above.len > 1 && notice->event != ZK_CHILDREN_CHANGED;) {
         above = zk_path_parent(above);
         fire_at(all, above, ZK_WATCH_RECURSIVE, notice);
     }

@@ -22,7 +22,7 @@ static bool are_plain(const uint8_t *a, const uint8_t *b)
 {
     uint64_t halves __attribute__((vector_size(BLOCK_BYTES))) = {get_u64(a), get_u64(b)};
 
-    halves = (__typeof__(halves))IS_SPECIAL((block)halves);
+    halves = (typeof(halves))IS_SPECIAL((block)halves);
     return (halves[0] | halves[1]) == 0;
 }
 

@@ -2,6 +2,7 @@
 #include "url_text.h"
 
 #include <ctype.h>
+#include <stdckdint.h>
 
 /* The value of each hexadecimal digit, plus 16. */
 static const uint8_t hex_digits[256] = {['0'] = 16,
@@ -34,8 +35,8 @@ static bool copy_block(uint8_t *to, const uint8_t *from, uint8_t plus)
     uint64_t halves __attribute__((vector_size(16)));
 
     memcpy(&block, from, sizeof(block));
-    halves = (__typeof__(halves))(block == '%');
-    block ^= (__typeof__(block))(block == '+') & (uint8_t)(plus ^ '+');
+    halves = (typeof(halves))(block == '%');
+    block ^= (typeof(block))(block == '+') & (uint8_t)(plus ^ '+');
     memcpy(to, &block, sizeof(block));
     return (halves[0] | halves[1]) == 0;
 }
@@ -74,8 +75,8 @@ bool url_number(struct bytes text, uint64_t *ret)
 {
     *ret = 0;
     for (size_t i = 0; i < text.len; i++) {
-        if (!isdigit(text.data[i]) || __builtin_mul_overflow(*ret, 10, ret) ||
-            __builtin_add_overflow(*ret, text.data[i] - '0', ret)) {
+        if (!isdigit(text.data[i]) || ckd_mul(ret, *ret, 10) ||
+            ckd_add(ret, *ret, text.data[i] - '0')) {
             return false;
         }
     }

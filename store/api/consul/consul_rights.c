@@ -88,7 +88,7 @@ static bool begins_within(const struct auth_role *role, unsigned right, struct r
         return false;
     }
     for (size_t i = auth_permission_find(role, range.key, (struct bytes){0}, &found);
-         i < role->n_permissions && bytes_cmp(role->permissions[i].key, range.range_end) < 0; i++) {
+        i < role->n_permissions && bytes_cmp(role->permissions[i].key, range.range_end) < 0; i++) {
         if ((role->permissions[i].rights & right) != 0) {
             return true;
         }

@@ -51,7 +51,7 @@ int api_call_check_urls(const struct exchange *ex, const struct store_call *call
     bool has_urls = call->kind == STORE_MEMBER_ADD || call->kind == STORE_MEMBER_UPDATE;
 
     for (size_t i = 0; has_urls && api_options(ex)->has_own_ca && i < call->member.n_peer_urls;
-         i++) {
+        i++) {
         if (!address_is_tls(call->member.peer_urls[i])) {
             return DECREE_EBAD_PEER_URLS;
         }

@@ -2,7 +2,6 @@
 #ifndef DECREE_STORE_API_CORE_API_OPTIONS_H
 #define DECREE_STORE_API_CORE_API_OPTIONS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

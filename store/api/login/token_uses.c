@@ -28,7 +28,7 @@ static struct bytes signature_of(struct bytes token)
 static struct token_use *find(const struct token_uses *t, struct bytes signature)
 {
     for (struct hmap_node *n = hmap_first(&t->by_signature, bytes_hash(signature)); n != NULL;
-         n = hmap_next_same(n)) {
+        n = hmap_next_same(n)) {
         struct token_use *use = container_of(n, struct token_use, node);
 
         if (memcmp(use->signature, signature.data, SIGNATURE_DIGITS) == 0) {

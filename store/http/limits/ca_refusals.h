@@ -4,7 +4,6 @@
 #ifndef DECREE_STORE_HTTP_CA_REFUSALS_H
 #define DECREE_STORE_HTTP_CA_REFUSALS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

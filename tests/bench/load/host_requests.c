@@ -36,11 +36,7 @@ struct writer {
     int64_t cohort;
 };
 
-#define SERVICE(name)                                                                              \
-    {name, .end = name "$0"},                                                                      \
-    {                                                                                              \
-        .start = name "/"                                                                          \
-    }
+#define SERVICE(name) {name, .end = name "$0"}, {.start = name "/"}
 static const struct keys regions[] = {{.start = "/_group/web/"}, {.start = "/_host/$H/"},
     SERVICE("/s0"), SERVICE("/s1"), SERVICE("/s2"), SERVICE("/s3"), SERVICE("/s4")};
 enum { CHANGED_REGIONS = 4 };

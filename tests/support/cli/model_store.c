@@ -120,7 +120,7 @@ void model_store_read(const struct model_store *m, struct snapshot *ret)
         decree_assert(snapshot_load_site(ret, ret->head, &ret->last, NULL) == 0);
     }
     for (void *at = json_object_iter(m->roles); at != NULL;
-         at = json_object_iter_next(m->roles, at)) {
+        at = json_object_iter_next(m->roles, at)) {
         texts_add(&ret->memory, &groups, json_object_iter_key(at));
     }
     snapshot_take_groups(ret, &groups);

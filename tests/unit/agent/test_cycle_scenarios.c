@@ -54,7 +54,7 @@ static const char *const events[] = {[EVENT_WAKE] = "wake",
 static const char *const works[] = {"wait", "read", "render", "stage", "check", "check again",
     "check the present files", "check the instance", "verify", "stop units", "start units", "swap",
     "drain", "yield", "reload", "accept", "keep", "restore", "refuse", "reapply", "end"};
-_Static_assert(ARRAY_SIZE(works) == WORK_END + 1, "each work has a name");
+static_assert(ARRAY_SIZE(works) == WORK_END + 1, "each work has a name");
 
 /* ---- events ---- */
 
