@@ -1,7 +1,7 @@
 # Build types: Release; Quick (compiles fastest, for the quickstart and tests/run); Test (address and
 # undefined-behaviour sanitizers); Tsan; Fuzz (libFuzzer, needs clang); Sim (the simulator, fast); Coverage
 # (gcov, see tests/coverage). Quick, Test, Sim and Coverage define DECREE_SIM, see base/os/buggify.h.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(decree VERSION 0.9.0 LANGUAGES C)
 
 set(build_types Release Quick Test Tsan Fuzz Sim Coverage)
@@ -12,7 +12,17 @@ if(NOT CMAKE_BUILD_TYPE IN_LIST build_types)
     message(FATAL_ERROR "CMAKE_BUILD_TYPE is ${CMAKE_BUILD_TYPE}; known are: ${build_types}")
 endif()
 
-set(CMAKE_C_STANDARD 17)
+if(CMAKE_C_COMPILER_ID STREQUAL "Clang")
+    set(oldest_compiler 22)
+else()
+    set(oldest_compiler 16)
+endif()
+if(CMAKE_C_COMPILER_VERSION VERSION_LESS oldest_compiler)
+    message(FATAL_ERROR "Decree needs GCC 16 or Clang 22, but ${CMAKE_C_COMPILER} has version "
+        "${CMAKE_C_COMPILER_VERSION}. Install one as docs/install.md shows, and remove ${CMAKE_BINARY_DIR}")
+endif()
+
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
@@ -33,6 +43,8 @@ enable_testing()
 # Codecs read and write bytes with memcpy alone. -fno-strict-aliasing protects against a slip.
 add_compile_definitions(_GNU_SOURCE _FILE_OFFSET_BITS=64)
 add_compile_options(-fno-strict-aliasing -fno-delete-null-pointer-checks -fno-strict-overflow -fPIE)
+# By default GCC clears only the first member of a union for {0}. The code relies on all of its bytes.
+add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=all>)
 add_link_options(-Wl,-z,relro,-z,now,-z,noexecstack)
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Test")
     # The tests start many short commands, and relocating the sanitizers' tables slows each start.
@@ -41,8 +53,6 @@ if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "Test")
 else()
     add_link_options(-pie)
 endif()
-# Not -ftrivial-auto-var-init=zero: gcc 12 clears the padding of a struct that holds two arrays of
-# padded structs at wrong offsets, over its other members.
 set(hardening -fstack-protector-strong -fstack-clash-protection -fcf-protection=full)
 foreach(flag IN LISTS hardening)
     string(MAKE_C_IDENTIFIER "has${flag}" var)

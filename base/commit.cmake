@@ -1,7 +1,7 @@
 # cmake [-DCOMMIT=NAME] [-DOUTPUT=FILE] -P commit.cmake
 # Writes the name and date of the source's commit into FILE as C macros, or prints the name. It leaves an
 # unchanged file alone, so that nothing is compiled again.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 set(archived "$Format:%H$") # git archive fills this in: see .gitattributes
 set(archived_date "$Format:%cs$")

@@ -25,7 +25,7 @@ set_tests_properties(lint PROPERTIES COST 100) # so it begins first
 function(decree_shim name source)
     set(library ${CMAKE_BINARY_DIR}/bin/${name}.so)
     add_custom_command(OUTPUT ${library}
-        COMMAND ${CMAKE_C_COMPILER} -std=gnu17 -O2 -Wall -Wextra -shared -fPIC -o ${library}
+        COMMAND ${CMAKE_C_COMPILER} -std=gnu23 -O2 -Wall -Wextra -shared -fPIC -o ${library}
             -D_FILE_OFFSET_BITS=64 # as the programs: they call pwrite64 and its like
             ${CMAKE_CURRENT_SOURCE_DIR}/${source} -ldl
         DEPENDS ${source})

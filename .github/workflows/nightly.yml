@@ -53,13 +53,17 @@ jobs:
       - name: Install git, without which the checkout has no history
         run: |
           apt-get -qq update
-          apt-get -qq -y --no-install-recommends install ca-certificates git
+          apt-get -qq -y --no-install-recommends install bzip2 ca-certificates git
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v5
         with:
           # The linters compare their exemptions with an earlier release, and upgrade tests build it.
           fetch-depth: 0
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: packaging/install-toolchain
       - run: ${{ matrix.command }}
       - name: Keep the inputs that have crashed
         if: failure() && matrix.name == 'fuzzers'

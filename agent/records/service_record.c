@@ -12,7 +12,7 @@
 #include "crc32c.h"
 #include "file.h"
 
-static const char magic[8] = "DECSRV01";
+[[gnu::nonstring]] static const char magic[8] = "DECSRV01";
 enum { HEADER = sizeof(magic) + 8, RECORD_BYTES_MAX = 64 * 1024 * 1024 };
 
 /* Returns a string in scratch. A text with a NUL in it makes d bad. */

@@ -6,7 +6,7 @@
 #include "crc32c.h"
 #include "mirror_impl.h"
 
-static const char magic[8] = "DECMIR01";
+[[gnu::nonstring]] static const char magic[8] = "DECMIR01";
 enum { SAVED_HEADER = sizeof(magic) + 4 };
 
 void mirror_save(const struct mirror *m, struct strbuf *out)

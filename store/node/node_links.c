@@ -384,7 +384,7 @@ static void on_refused(
 
 static const struct peers_ops peers_ops = {.frame = on_frame,
     .frame_arriving = on_frame_arriving,
-    .unreachable = on_unreachable,
+    .peer_unreachable = on_unreachable,
     .link_lost = on_link_lost,
     .stream_ready = on_stream_ready,
     .stream_reply = on_stream_reply,

@@ -71,7 +71,7 @@ struct peers_ops {
     /* Bytes have come from this member, but have completed no frame. May be NULL. */
     void (*frame_arriving)(void *data, uint64_t from);
     /* Frames to this member were dropped, or its link broke. */
-    void (*unreachable)(void *data, uint64_t peer);
+    void (*peer_unreachable)(void *data, uint64_t peer);
     /* The link on which this member speaks ended, and no newer link replaces it. */
     void (*link_lost)(void *data, uint64_t from);
     /* For a stream to another member. stream_ready: it is open, or its queue is empty again.

@@ -256,5 +256,5 @@ static void link_down(void *link, const char *why)
     l->state = LINK_WAITING;
     l->failures++;
     (void)uv_timer_start(&peer->retry, link_on_retry, backoff_ms(&redial, l->failures), 0);
-    p->ops->unreachable(p->data, peer->id);
+    p->ops->peer_unreachable(p->data, peer->id);
 }

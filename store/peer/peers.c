@@ -325,7 +325,7 @@ void peers_report(struct peers *p)
 
         if (peer->dropped) {
             peer->dropped = false;
-            p->ops->unreachable(p->data, peer->id);
+            p->ops->peer_unreachable(p->data, peer->id);
         }
     }
 }

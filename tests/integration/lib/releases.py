@@ -36,7 +36,8 @@ def programs_of(release):
         fcntl.flock(lock, fcntl.LOCK_EX)
         subprocess.run(["tar", "-x", "-C", source], check=True,
                        input=subprocess.check_output(["git", "-C", TOP, "archive", commit]))
-        for command in ("cmake -B build/release -G Ninja -DCMAKE_BUILD_TYPE=Quick",
+        # Releases up to 0.8.0 rely on {0} to clear a whole union, which GCC 16 does only with this option.
+        for command in ("cmake -B build/release -G Ninja -DCMAKE_BUILD_TYPE=Quick -DCMAKE_C_FLAGS=-fzero-init-padding-bits=all",
                         "ninja -C build/release -j2 decreed decreed-agent decree"):
             subprocess.run(command.split(), cwd=source, check=True)
     return os.path.join(source, "build", "release", "bin")

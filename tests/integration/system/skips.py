@@ -10,7 +10,7 @@ import unittest
 
 from cluster import TOP
 
-PROJECT = """cmake_minimum_required(VERSION 3.20)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(small NONE)
 enable_testing()
 add_test(NAME small COMMAND sh ${CMAKE_SOURCE_DIR}/script WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})

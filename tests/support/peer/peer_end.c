@@ -136,7 +136,7 @@ static void on_refused(
 }
 
 const struct peers_ops end_ops = {.frame = on_frame,
-    .unreachable = on_unreachable,
+    .peer_unreachable = on_unreachable,
     .link_lost = on_link_lost,
     .stream_ready = on_stream_ready,
     .stream_reply = on_stream_reply,

@@ -22,7 +22,7 @@ static bool on_part(struct store_call *call, const struct store_part *part)
 
     assert_false(l->done);
     for (size_t i = 0; i < part->n; i++, l->n++) {
-        char key[16];
+        char key[24];
 
         (void)snprintf(key, sizeof(key), "/%06zu", 2 * l->n);
         assert_true(call->kind == STORE_LEASE_LIST ? part->ids[i] == (int64_t)(ITEMS - l->n)
