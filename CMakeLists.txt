@@ -54,13 +54,16 @@ else()
     add_link_options(-pie)
 endif()
 set(hardening -fstack-protector-strong -fstack-clash-protection -fcf-protection=full)
-foreach(flag IN LISTS hardening)
-    string(MAKE_C_IDENTIFIER "has${flag}" var)
-    check_c_compiler_flag(${flag} ${var})
-    if(${var})
-        add_compile_options($<$<CONFIG:Release>:${flag}>)
-    endif()
-endforeach()
+block()
+    set(CMAKE_REQUIRED_FLAGS -Werror) # Clang only warns of an option that the processor cannot use
+    foreach(flag IN LISTS hardening)
+        string(MAKE_C_IDENTIFIER "has${flag}" var)
+        check_c_compiler_flag(${flag} ${var})
+        if(${var})
+            add_compile_options($<$<CONFIG:Release>:${flag}>)
+        endif()
+    endforeach()
+endblock()
 
 # Link-time optimization saves the store about 5 % of its processor time. Only the daemons use it.
 # The other programs link the ordinary code in the same objects, which is much quicker.

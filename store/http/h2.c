@@ -104,7 +104,7 @@ static int on_send_data(nghttp2_session *session _unused_, nghttp2_frame *frame 
     if (!may_send(h->conn)) {
         return NGHTTP2_ERR_WOULDBLOCK; /* nghttp2 would go on until the client's window is full */
     }
-    h->glitches += H2_GLITCHES_DATA;
+    h->glitches += (double)H2_GLITCHES_DATA;
     segq_append(&h->conn->out, head, 9);
     segq_move(&h->conn->out, &ex->out, n);
     exchange_pulled(ex, n);
@@ -283,7 +283,7 @@ static int take(struct h2 *h, double tokens)
 {
     uint64_t now = uv_now(h->conn->server->loop);
 
-    h->glitches += (double)(now - h->glitches_ms) * H2_GLITCHES_PER_S / 1000;
+    h->glitches += (double)(now - h->glitches_ms) * (double)H2_GLITCHES_PER_S / 1000;
     h->glitches = MIN(h->glitches, (double)H2_GLITCHES_BURST);
     h->glitches_ms = now;
     h->glitches -= tokens;
@@ -310,7 +310,7 @@ static int on_reset(struct h2 *h, int32_t stream_id)
     uint64_t begun_ns = ex != NULL ? ex->begun_ns : 0;
     bool is_late = begun_ns != 0 && uv_hrtime() - begun_ns > H2_RESET_SOON_MS * (uint64_t)1000000;
 
-    return is_late ? 0 : take(h, 1.0 / H2_RESETS_PER_GLITCH);
+    return is_late ? 0 : take(h, 1.0 / (double)H2_RESETS_PER_GLITCH);
 }
 
 /* nghttp2 visits all streams for a SETTINGS or GOAWAY frame. Clients send such frames rarely, and
@@ -319,7 +319,8 @@ static int on_sweep(struct h2 *h)
 {
     bool is_flood = h->n_streams > H2_STREAMS_PER_GLITCH && ++h->sweeps > H2_SWEEPS_READ_MAX;
 
-    return take(h, is_flood ? H2_GLITCHES_BURST + 1 : (double)h->n_streams / H2_STREAMS_PER_GLITCH);
+    return take(
+        h, is_flood ? H2_GLITCHES_BURST + 1 : (double)h->n_streams / (double)H2_STREAMS_PER_GLITCH);
 }
 
 static int on_begin_frame(

@@ -5,8 +5,11 @@
 
 #include <inttypes.h>
 
-const struct version_record snapshot_no_version = {
-    .digest = "", .release = "", .statement = "", .author = "", .checkout = {"", "", false}};
+const struct version_record snapshot_no_version = {.digest = "",
+    .release = "",
+    .statement = "",
+    .author = "",
+    .checkout = {.commit = "", .ancestors = ""}};
 
 void snapshot_init(struct snapshot *s)
 {
