@@ -89,7 +89,7 @@ static void on_position(void *data, struct peer_position *ret)
 static void on_stranger(void *data, uint64_t from, uint64_t own_incarnation, const char *urls)
 {
     struct end *e = data;
-    struct peer_address a = {.id = from, .n = 1, .at = {{"127.0.0.1", 0}}};
+    struct peer_address a = {.id = from, .n = 1, .at = {{"127.0.0.1", 0, false}}};
 
     e->strangers++;
     e->told_incarnation = own_incarnation;
@@ -103,7 +103,7 @@ static void on_stranger(void *data, uint64_t from, uint64_t own_incarnation, con
 static void on_moved(void *data, uint64_t from, const char *urls)
 {
     struct end *e = data;
-    struct peer_address a = {.id = from, .n = 1, .at = {{"127.0.0.1", 0}}};
+    struct peer_address a = {.id = from, .n = 1, .at = {{"127.0.0.1", 0, false}}};
 
     assert_string_equal(urls, "http://here:1");
     if (e->moved != NULL) {
@@ -186,7 +186,7 @@ void end_init(struct end *e, uint64_t id, uint64_t cluster)
 void end_knows_as(struct end *e, const struct end *other, uint64_t as, uint64_t incarnation)
 {
     struct peer_address a = {
-        .id = as, .incarnation = incarnation, .n = 1, .at = {{"127.0.0.1", 0}}};
+        .id = as, .incarnation = incarnation, .n = 1, .at = {{"127.0.0.1", 0, false}}};
 
     a.at[0].port = other->port;
     peers_set(e->peers, &a, 1);

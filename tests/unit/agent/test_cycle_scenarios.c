@@ -85,7 +85,7 @@ static void take_fact(struct cycle_facts *f, const char *word)
         {"verify", &f->has_verify}, {"rollout", &f->has_rollout}, {"drain", &f->drains},
         {"instance", &f->has_instance}, {"healthy", &f->policy.is_up},
         {"canary", &f->policy.is_canary}, {"awaited", &f->is_awaited},
-        {"monitor", &f->signs.has_verify}, {NULL}};
+        {"monitor", &f->signs.has_verify}, {}};
 
     if (strcmp(word, "settle") == 0) {
         f->settle_ms = SETTLE_MS;
@@ -118,7 +118,7 @@ static void take_detail(struct cycle_event *e, const char *word)
         {"unloaded", &e->staged.needs_reload}, {"units", &e->staged.has_units},
         {"timeout", &e->command.timed_out}, {"proven", &e->command.is_proven},
         {"empty", &e->check.is_empty}, {"ran", &e->command.has_run},
-        {"new-check", &e->staged.has_new_check}, {"stopped", &e->command.found_stopped}, {NULL}};
+        {"new-check", &e->staged.has_new_check}, {"stopped", &e->command.found_stopped}, {}};
     const int result = find_word(results, ARRAY_SIZE(results), word);
 
     if (result >= 0) {

@@ -16,7 +16,7 @@ static void begin(void)
         .n_listed = 7,
         .record = {.last = kept.version, .accepted = kept.version, .stamps = {{10}, 1}}};
     h = (struct rollout_host){.name = {"a"},
-        .policy = {ROLLOUT_CANARY, 0},
+        .policy = {.mode = ROLLOUT_CANARY},
         .phase = ROLLOUT_ASKS,
         .kept = &kept,
         .newest = &newest,

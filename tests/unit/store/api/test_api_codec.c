@@ -108,7 +108,7 @@ TEST(proto_write, bytes_equal_those_of_protobuf_c)
             .mod_revision = 7,
             .version = 2,
             .lease = numbers[i]};
-        struct store_reply reply = {.header = {1, 2, numbers[i], 4}};
+        struct store_reply reply = {.header = {1, 2, numbers[i], 4, 0, 0}};
         _cleanup_arena_ struct arena arena = {0};
         ProtobufCMessage *m = NULL;
         const Etcdserverpb__RangeResponse *r;
@@ -154,7 +154,7 @@ TEST(encode, event_is_an_element_of_the_response)
 {
     struct watch_event e = {
         .is_delete = true, .kv = {.key = BYTES_LITERAL("k"), .mod_revision = 9}};
-    struct watch_response head = {.header = {1, 2, 9, 3}, .watch_id = 5};
+    struct watch_response head = {.header = {1, 2, 9, 3, 0, 0}, .watch_id = 5};
     _cleanup_buf_ struct buf *event = encode_event(&e, true);
     _cleanup_strbuf_ struct strbuf text = {0}, whole = {0};
     struct pbw w;

@@ -106,7 +106,7 @@ static struct txn_reply any_txn(uint64_t *r, struct arena *arena, unsigned depth
 
 static struct store_reply any_reply(uint64_t *r, enum store_kind kind, struct arena *arena)
 {
-    struct store_reply reply = {.header = {1, 2, number(r), 3}};
+    struct store_reply reply = {.header = {1, 2, number(r), 3, 0, 0}};
 
     if (kind == STORE_RANGE) {
         reply.range = any_range(r, arena);

@@ -168,7 +168,7 @@ TEST(peer, a_link_that_lives_is_not_replaced)
 /* Nobody listens at the address in the list. */
 TEST(peer, a_moved_member_is_reached_where_it_says_it_is)
 {
-    struct peer_address old = {.id = 2, .n = 1, .at = {{"127.0.0.1", 1}}};
+    struct peer_address old = {.id = 2, .n = 1, .at = {{"127.0.0.1", 1, false}}};
     struct peer_host at;
     const char *urls;
     struct end a, b;
@@ -235,7 +235,7 @@ static void on_dialled(uv_stream_t *listener, int status)
 /* The other end hangs, or has forgotten the connection. */
 TEST(peer, a_silent_member_is_dialled_again)
 {
-    struct peer_address address = {.id = 2, .n = 1, .at = {{"127.0.0.1", 0}}};
+    struct peer_address address = {.id = 2, .n = 1, .at = {{"127.0.0.1", 0, false}}};
     struct peers_options o = {
         .id = 1, .cluster_id = 7, .incarnation = END_INCARNATION, .version = "0", .hello_ms = 100};
     struct sockaddr_in at;
