@@ -355,13 +355,20 @@ struct watched {
     uv_poll_t poll;
     struct v3_http *h;
     curl_socket_t fd;
+    int events; /* that libcurl waits for */
 };
 
 static void on_poll(uv_poll_t *poll, int status, int events)
 {
     struct watched *w = poll->data;
-    int flags = status < 0 ? CURL_CSELECT_ERR : 0;
+    int flags = 0;
 
+    /* libuv does not tell which error a socket has, and stops watching it. So libcurl must use the
+     * socket until it meets the error. It can then name the cause, such as a reset. */
+    if (status < 0) {
+        events = w->events;
+        (void)uv_poll_start(poll, events, on_poll);
+    }
     flags |= (events & UV_READABLE) != 0 ? CURL_CSELECT_IN : 0;
     flags |= (events & UV_WRITABLE) != 0 ? CURL_CSELECT_OUT : 0;
     action(w->h, w->fd, flags);
@@ -413,6 +420,7 @@ static int on_socket(CURL *easy _unused_, curl_socket_t fd, int what, void *data
     }
     events |= (what & CURL_POLL_IN) != 0 ? UV_READABLE : 0;
     events |= (what & CURL_POLL_OUT) != 0 ? UV_WRITABLE : 0;
+    w->events = events;
     return uv_poll_start(&w->poll, events, on_poll);
 }
 

@@ -10,9 +10,11 @@ import os
 import select
 import signal
 import socket
+import socketserver
 import struct
 import subprocess
 import threading
+import time
 import unittest
 
 import api_server
@@ -280,6 +282,19 @@ class SnapshotRestore(unittest.TestCase):
                                    "transfer|Recv|reset")
             self.assertEqual([n for n in os.listdir(self.cluster.folder) if n.startswith("cut")],
                              [])
+
+    def test_a_reset_connection_is_named_as_the_cause(self):
+        class Resetter(socketserver.BaseRequestHandler):
+            def handle(self):
+                self.request.sendall(b"HTTP/1.1 2")
+                time.sleep(0.3)  # the reset should find the client waiting
+                self.request.close()  # the request is unread, so this resets the connection
+
+        server = self.enterContext(socketserver.TCPServer(("127.0.0.1", 0), Resetter))
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.shutdown)
+        endpoint = f"--endpoints=http://127.0.0.1:{server.server_address[1]}"
+        self.assertIn("reset by peer", decree("snapshot", "save", f"{self.cluster.folder}/reset.db", endpoint, code=3))
 
     def test_a_running_save_can_be_interrupted(self):
         path = os.path.join(self.cluster.folder, "endless.db")
