@@ -58,6 +58,10 @@ cd /
 umount -l /run/old
 mount --make-rshared /
 
+# The unit of Redis runs only code in /usr/lib, but a newer GCC may replace libraries from elsewhere.
+mkdir -p /run/systemd/system/redis-server.service.d
+printf '[Service]\\nNoExecPaths=\\n' >/run/systemd/system/redis-server.service.d/libraries.conf
+
 rm -rf /etc/systemd/system/* /lib/systemd/system/*.target.wants /lib/systemd/system-generators \\
     /etc/fstab /etc/machine-id /var/log/journal /usr/sbin/policy-rc.d /etc/decree /var/lib/decree*
 mkdir /lib/systemd/system/sysinit.target.wants
