@@ -14,7 +14,6 @@ import socketserver
 import struct
 import subprocess
 import threading
-import time
 import unittest
 
 import api_server
@@ -286,9 +285,8 @@ class SnapshotRestore(unittest.TestCase):
     def test_a_reset_connection_is_named_as_the_cause(self):
         class Resetter(socketserver.BaseRequestHandler):
             def handle(self):
-                self.request.sendall(b"HTTP/1.1 2")
-                time.sleep(0.3)  # the reset should find the client waiting
-                self.request.close()  # the request is unread, so this resets the connection
+                self.request.recv(1)
+                self.request.close()  # the rest of the request is unread, so this resets the connection
 
         server = self.enterContext(socketserver.TCPServer(("127.0.0.1", 0), Resetter))
         threading.Thread(target=server.serve_forever).start()
