@@ -54,6 +54,15 @@ class Builds(unittest.TestCase):
         self.assertEqual(commands.count("-DDECREE_VERSION="), 1)
         self.assertNotEqual(run(*configure, "-DDECREE_TESTS=ON", env=env).returncode, 0)
 
+    def test_the_toolchain_replaces_no_program_of_the_user(self):
+        own = self.folder / "usr/local/bin/node"
+        own.parent.mkdir(parents=True)
+        own.write_text("mine")
+        (self.folder / "micromamba").symlink_to("/bin/false")
+        done = run(f"{TOP}/packaging/install-toolchain", self.folder, env={"PATH": f"{self.folder}:/usr/bin:/bin"})
+        self.assertIn(f"{own} exists", done.stderr)
+        self.assertEqual((done.returncode, own.read_text()), (2, "mine"))
+
     def test_each_program_names_its_version_and_its_commit(self):
         programs = pathlib.Path(os.environ["DECREE_BIN"])
         version = must("dpkg-parsechangelog", "-l", f"{TOP}/packaging/debian/changelog", "-S", "Version")
