@@ -45,5 +45,5 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: packaging/install-toolchain
+      - run: packaging/install-toolchain --node
       - run: ${{ matrix.command }}

@@ -63,7 +63,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: packaging/install-toolchain
+      - run: packaging/install-toolchain --node
       - run: ${{ matrix.command }}
       - name: Keep the inputs that have crashed
         if: failure() && matrix.name == 'fuzzers'

@@ -54,14 +54,29 @@ class Builds(unittest.TestCase):
         self.assertEqual(commands.count("-DDECREE_VERSION="), 1)
         self.assertNotEqual(run(*configure, "-DDECREE_TESTS=ON", env=env).returncode, 0)
 
+    def install_toolchain(self, *options):
+        """Installs into the test's folder, with a micromamba that downloads nothing."""
+        specs = self.folder / "usr/local/lib/toolchain/gcc/lib/gcc/machine/16/specs"
+        specs.parent.mkdir(parents=True, exist_ok=True)
+        specs.touch()
+        shutil.copy("/bin/true", self.folder / "micromamba")
+        return run(f"{TOP}/packaging/install-toolchain", *options, self.folder, env={"PATH": f"{self.folder}:/usr/bin:/bin"})
+
     def test_the_toolchain_replaces_no_program_of_the_user(self):
         own = self.folder / "usr/local/bin/node"
         own.parent.mkdir(parents=True)
         own.write_text("mine")
-        (self.folder / "micromamba").symlink_to("/bin/false")
-        done = run(f"{TOP}/packaging/install-toolchain", self.folder, env={"PATH": f"{self.folder}:/usr/bin:/bin"})
+        done = self.install_toolchain("--node")
         self.assertIn(f"{own} exists", done.stderr)
         self.assertEqual((done.returncode, own.read_text()), (2, "mine"))
+
+    def test_the_toolchain_hides_the_node_of_the_system_only_on_request(self):
+        programs = self.folder / "usr/local/bin"
+        programs.mkdir(parents=True)
+        for options, has_node in ([], False), (["--node"], True):
+            self.install_toolchain(*options).check_returncode()
+            self.assertTrue((programs / "cmake").is_symlink())
+            self.assertEqual((programs / "node").is_symlink(), has_node)
 
     def test_each_program_names_its_version_and_its_commit(self):
         programs = pathlib.Path(os.environ["DECREE_BIN"])
