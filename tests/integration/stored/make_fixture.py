@@ -67,6 +67,8 @@ def join(lab, name):
 def store_versions(lab):
     """Version 2 takes the originals over, 3 keeps a file, and 4 replaces a secret and overwrites an edit."""
     conf = "secret = /web/key\n" + ("large_files = yes\n" if lab.has("0.3.0") and lab.kind != "etcd" else "")
+    if lab.has("0.9.0"):
+        conf += "remove_files = no\n"
     if lab.kind == "signed":
         lab.run("site", "cluster", "production")
         lab.write({"signers": make_key(lab.path("ann"))})
@@ -85,7 +87,7 @@ def store_versions(lab):
     if lab.has("0.8.0") and lab.kind != "signed":
         lab.run("put", "/web/set/c", "standing", "--wait")
     lab.write_site(SET, "one", a=2, b=1, c=1)
-    lab.apply_with("second-secret")
+    lab.apply_with("second-secret", *["--repair"] * lab.has("0.9.0"))
 
 
 def store_unfinished_turn(lab, agent):
