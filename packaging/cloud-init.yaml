@@ -32,7 +32,7 @@ runcmd:
     join_and_write_files() {
       DECREE_JOIN=$(cat /run/decree-token) decreed-agent --once --services-from-store --state-dir /var/lib/decree-agent
     }
-  - retry curl -fsS --connect-timeout 20 --speed-time 60 -o /var/tmp/decree.deb https://files.example.org/decree-0.9.0-linux-amd64.deb
+  - retry curl -fsS --connect-timeout 20 --speed-time 60 -o /var/tmp/decree.deb https://files.example.org/decree-0.10.0-linux-amd64.deb
   # For the RPM: retry dnf install -y /var/tmp/decree.rpm
   - retry env DEBIAN_FRONTEND=noninteractive apt-get install -y /var/tmp/decree.deb
   # Install the programs that Decree configures before this point.
