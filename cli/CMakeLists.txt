@@ -66,7 +66,7 @@ cli_sources(apply
     apply_aftermath.c apply_preview.c
     apply_proof.c apply_proposed.c apply_publish.c apply_question.c apply_remark.c apply_remedies.c apply_report.c apply_result.c apply_rollback.c
     apply_rollouts.c apply_run.c apply_setups.c apply_signature.c apply_state.c apply_steps.c apply_stop.c
-    apply_stops.c apply_turns.c apply_waves.c change_rows.c gate.c group_conflicts.c lockout.c login_files.c role_edits.c
+    apply_stops.c apply_turns.c apply_untested.c apply_waves.c change_rows.c gate.c group_conflicts.c lockout.c login_files.c role_edits.c
     turn_rows.c value_origins.c)
 cli_sources(cluster
     cluster_options.c member.c new_file.c)

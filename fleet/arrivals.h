@@ -17,23 +17,10 @@
 #define DECREE_FLEET_ARRIVALS_H
 
 #include "host_models.h"
+#include "site_host.h"
 #include "verdict.h"
 
 enum outcome { OUTCOME_ARRIVED, OUTCOME_REFUSED, OUTCOME_HELD, OUTCOME_TIMEOUT, OUTCOME_OPEN };
-
-/* A host in a group of the site. */
-struct site_host {
-    const char *name;
-    int64_t revision; /* the revision of the last version for any group of the host */
-    /* The command does not wait for this host: it has not answered during the apply, or the version
-     * does not touch its groups. */
-    bool is_excused;
-    bool is_unchanged; /* the plan has found nothing to do there */
-    /* If `failure` is not NULL, the host has failed in `service` before the write, and keeps its
-     * previous files. */
-    const char *failure, *service;
-    struct texts broken; /* borrowed; these services have failed without the version too */
-};
 
 struct arrival_host {
     struct hmap_node node;

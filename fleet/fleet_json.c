@@ -115,6 +115,16 @@ bool texts_have(struct texts texts, const char *text)
     return names_find((const char *const *)texts.items, texts.n, text) >= 0;
 }
 
+bool texts_meet(struct texts a, struct texts b)
+{
+    for (size_t i = 0; i < a.n; i++) {
+        if (texts_have(b, a.items[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 struct texts texts_without(struct arena *a, struct texts all, struct texts gone)
 {
     struct texts rest = {0};

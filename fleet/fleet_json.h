@@ -15,6 +15,8 @@ struct texts {
 };
 
 bool texts_have(struct texts texts, const char *text);
+/* Returns whether the lists have a text in common. */
+bool texts_meet(struct texts a, struct texts b);
 /* Appends a copy of the text. The list must have begun as {0}, and grown only by this function. */
 void texts_add(struct arena *a, struct texts *texts, const char *text);
 /* Returns a new list in the arena, with the texts of `all` that are not in `gone`. */

@@ -7,16 +7,9 @@
 #ifndef DECREE_AGENT_MONITOR_H
 #define DECREE_AGENT_MONITOR_H
 
+#include "baseline.h"
 #include "judge.h"
 #include "participant.h"
-
-/* Without a watch, each sign has the first value. */
-enum baseline {
-    BASELINE_NONE,    /* the sign is not watched */
-    BASELINE_UNKNOWN, /* its next runs decide */
-    BASELINE_PASSES,
-    BASELINE_FAILS, /* it says nothing about the version */
-};
 
 struct monitor_facts {
     uint64_t now_ms;

@@ -155,31 +155,16 @@ void host_tests_judge(struct host_tests *t)
 
 /* ---- baselines ---- */
 
-/* Such a service cannot take its files, whatever its verify says. */
-static bool is_stuck(const struct service_entry *e)
-{
-    const enum service_state state = runner_status(e->runner).state;
-
-    return state == SERVICE_DOWN || state == SERVICE_BROKEN;
-}
-
-static enum baseline baseline_by_call(const struct service_entry *e, const struct host_call *call)
-{
-    if (!texts_have(call->baseline.failing, e->name)) {
-        return BASELINE_PASSES;
-    }
-    return texts_have(call->doubted, e->name) && !is_stuck(e) ? BASELINE_UNKNOWN : BASELINE_FAILS;
-}
-
 static enum baseline baseline_of(const struct service_entry *e, const struct host_call *call)
 {
     const bool has_verify = runner_monitor_facts(e->runner).has_sign[SIGN_VERIFY];
+    const enum service_state state = runner_status(e->runner).state;
 
     if (call != NULL && call->has_baseline) {
-        return baseline_by_call(e, call);
+        return baseline_by_call(call, e->name, state);
     }
     if (!e->feed->is_in_tryout) {
-        if (has_verify && is_stuck(e)) {
+        if (has_verify && baseline_is_stuck(state)) {
             return BASELINE_FAILS;
         }
         return call != NULL && e->passed_plan != 0 && e->passed_plan == call->plan
@@ -187,16 +172,7 @@ static enum baseline baseline_of(const struct service_entry *e, const struct hos
             : BASELINE_UNKNOWN;
     }
     /* For a service that is about to change, the state counts only if nothing can test it. */
-    return !has_verify && runner_status(e->runner).state == SERVICE_DOWN ? BASELINE_FAILS
-                                                                         : BASELINE_UNKNOWN;
-}
-
-static enum baseline baseline_of_connection(const struct host_call *call)
-{
-    if (call == NULL || !call->has_baseline) {
-        return BASELINE_UNKNOWN;
-    }
-    return call->baseline.cannot_connect ? BASELINE_FAILS : BASELINE_PASSES;
+    return !has_verify && state == SERVICE_DOWN ? BASELINE_FAILS : BASELINE_UNKNOWN;
 }
 
 /* An operator may drain a host at any time, so the announced check gets its baseline in the turn.

@@ -36,25 +36,6 @@ static bool is_touched(const struct apply *a, struct texts groups)
     return false;
 }
 
-/* Returns whether the host was silent or paused in the plan, or has left or missed its turn. The
- * command has waited for it once, and does not wait again. */
-static bool is_mute(const struct apply *a, const char *name, const struct apply_host *called)
-{
-    const struct plan_host *asked = plan_answers_find(&a->answers, name);
-
-    if (called != NULL) {
-        return called->turn.state == TURN_SKIPPED &&
-            (called->has_dropped_out || !called->turn.has_claimed);
-    }
-    if (asked == NULL) {
-        return false;
-    }
-    if (asked->is_awaited) {
-        return !asked->is_working;
-    }
-    return asked->answer.n_lines > 0 && asked->answer.lines[0].result == PLAN_PAUSED;
-}
-
 static bool is_held_by_any_host(const struct apply *a)
 {
     host_table_for_each (h, a->turns.all) {
@@ -65,40 +46,23 @@ static bool is_held_by_any_host(const struct apply *a)
     return false;
 }
 
-/* Returns the services that have refused a change on this host. `record` may be NULL. */
-static struct texts refused_services(struct apply *a, const struct host_record *record)
-{
-    struct texts names = {0};
-
-    host_record_for_each (s, record) {
-        if (service_state_has(s->state, TRAIT_REFUSAL)) {
-            texts_add(&a->memory, &names, s->name);
-        }
-    }
-    return names;
-}
-
-static struct site_host site_host_of(struct apply *a, const char *name, struct texts groups)
+static struct site_host describe_host(struct apply *a, const char *name, struct texts groups)
 {
     const struct apply_host *called = apply_host_named(a, name);
     const bool has_failed = called != NULL && called->turn.state == TURN_FAILED;
     const struct turn_row *failure = has_failed ? turn_rows_failure(&a->result.turns, name) : NULL;
     const bool is_concerned = is_touched(a, groups);
-    const bool is_left_alone = a->result.is_written && !is_concerned;
-    const struct plan_host *asked = plan_answers_find(&a->answers, name);
-    struct site_host host = {.name = name,
-        .is_unchanged = a->answers.n > 0 && (asked == NULL || asked->answer.n_lines == 0),
-        .revision = is_concerned ? a->result.revision : snapshot_changed_at(&a->store, groups),
-        .is_excused = !a->options.is_strict && (is_left_alone || is_mute(a, name, called))};
+    const struct site_host_facts facts = {.name = name,
+        .record = fleet_find(&a->store.fleet, name),
+        .asked = plan_answers_find(&a->answers, name),
+        .entry = called,
+        .has_failed_live_version = texts_have(a->store.reach.failed, name),
+        .is_left_alone = a->result.is_written && !is_concerned,
+        .has_plan = a->answers.n > 0,
+        .is_strict = a->options.is_strict};
+    struct site_host host = site_host_of(&facts, &a->memory);
 
-    if (called != NULL && called->turn.state != TURN_HOLDING) {
-        host.broken = called->excused;
-    } else if (called != NULL) {
-        host.broken = called->set_aside;
-    }
-    if (is_left_alone && texts_have(a->store.reach.failed, name)) {
-        host.broken = refused_services(a, fleet_find(&a->store.fleet, name));
-    }
+    host.revision = is_concerned ? a->result.revision : snapshot_changed_at(&a->store, groups);
     if (failure != NULL) {
         host.service = failure->service;
         host.failure = failure->role != CALL_WITNESS ? "it has failed, and keeps its previous files"
@@ -113,7 +77,7 @@ static struct site_host *list_hosts(struct apply *a, size_t *ret_n)
 
     snapshot_for_each_host (h, &a->store) {
         if (is_in_site(a, h->groups)) {
-            LIST_ADD(hosts, *ret_n) = site_host_of(a, h->host, h->groups);
+            LIST_ADD(hosts, *ret_n) = describe_host(a, h->host, h->groups);
         }
     }
     return hosts;

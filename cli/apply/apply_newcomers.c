@@ -1,85 +1,15 @@
-/* Finds the hosts that have joined or returned since the apply began. They have missed the plan, so
- * the site and the answers of the other hosts tell which of their services change. */
+/* Reads the hosts that have joined or returned since the apply began. fleet/newcomers.h decides
+ * which of them get a call, and for which services. */
 #include "apply_state.h"
 #include "fleet_pages.h"
 #include "groups.h"
+#include "newcomers.h"
 
-enum {
-    SINGLE_READS_MAX = 8,     /* with more absent hosts, all records are read */
-    UNKNOWN_PACE_PERCENT = 25 /* the pace of a service that no host has described in the plan */
-};
-
-/* ---- their services ---- */
-
-static void add_line(
-    struct apply *a, struct plan_answer *answer, const char *group, const char *service)
-{
-    const struct plan_line *model = plan_answers_find_change(&a->answers, group, service);
-    struct plan_line line = {.service = text_keep(&answer->memory, service),
-        .result = PLAN_NO_CHECK,
-        .canary = {.group = group, .pace = {.n = UNKNOWN_PACE_PERCENT, .is_share = true}}};
-
-    for (size_t i = 0; i < answer->n_lines; i++) {
-        if (strcmp(answer->lines[i].service, service) == 0) {
-            return;
-        }
-    }
-    if (model != NULL) {
-        line.canary = model->canary;
-    } else {
-        line.canary.order = "";
-    }
-    LIST_ADD(answer->lines, answer->n_lines) = line;
-}
-
-/* Guesses the host's missing answer to the plan. It does no harm to list an unchanged service,
- * since the files of this service just stay the same. */
-static struct plan_answer guess_answer(
-    struct apply *a, const struct host_record *record, struct texts groups)
-{
-    struct plan_answer answer = {0};
-
-    for (size_t i = 0; i < groups.n; i++) {
-        const struct site_group *g = site_find_group(&a->change.site, groups.items[i]);
-        const struct texts services =
-            g != NULL ? changeset_redefined(&a->change, g, &answer.memory) : (struct texts){0};
-
-        for (size_t k = 0; k < services.n; k++) {
-            add_line(a, &answer, g->name, services.items[k]);
-        }
-    }
-    host_record_for_each (s, record) {
-        if (s->from[0] != '\0' && plan_concerns_service(&a->change.writes, s)) {
-            add_line(a, &answer, s->from, s->name);
-        }
-        if (s->reason.is_left_down) {
-            texts_add(&answer.memory, &answer.health.left_down, s->name);
-        }
-    }
-    for (size_t i = 0; i < answer.n_lines; i++) {
-        const struct service_line *s = host_record_service(record, answer.lines[i].service);
-
-        answer.lines[i].canary.is_unstarted = s != NULL && s->rendered_revision == 0;
-    }
-    return answer;
-}
-
-/* ---- the hosts ---- */
+enum { SINGLE_READS_MAX = 8 }; /* with more absent hosts, all records are read */
 
 static bool is_known(const struct apply *a, const char *name)
 {
     return snapshot_host(&a->store, bytes_str(name)) != NULL;
-}
-
-static bool was_absent(const struct apply *a, const char *name)
-{
-    const struct apply_host *h = apply_host_named(a, name);
-
-    if (h != NULL) {
-        return h->turn.state == TURN_SKIPPED && h->has_dropped_out;
-    }
-    return !is_known(a, name) || fleet_find(&a->store.fleet, name) == NULL ||
-        json_is_true(json_object_get(a->unproven, name));
 }
 
 static bool is_concerned(const struct apply *a, const json_t *groups)
@@ -92,40 +22,28 @@ static bool is_concerned(const struct apply *a, const json_t *groups)
     return false;
 }
 
-/* Returns whether some service of the site has worked on this host with the live version. A
- * program that a failed apply has left down counts as working. */
-static bool has_working_files(const struct host_record *record)
+static struct texts list_redefined(const void *data, const char *group, struct arena *memory)
 {
-    host_record_for_each (s, record) {
-        if (s->from[0] == '\0' || s->rendered_revision == 0) {
-            continue;
-        }
-        if (service_state_coarse(s->state) != HOST_DOWN || s->reason.is_left_down) {
-            return true;
-        }
-    }
-    return false;
-}
+    const struct changeset *change = data;
+    const struct site_group *g = site_find_group(&change->site, group);
 
-static bool can_be_called(const struct host_record *record)
-{
-    if (record == NULL || !record->is_alive || record->head.pause.is_set) {
-        return false;
-    }
-    return has_working_files(record);
+    return g != NULL ? changeset_redefined(change, g, memory) : (struct texts){0};
 }
 
 static void admit(struct apply *a, const struct host_record *record, struct texts groups)
 {
-    _cleanup_(plan_answer_deinit) struct plan_answer answer = {0};
-    struct apply_host *known = apply_host_named(a, record->head.name);
+    const char *first = a->change.site.first;
 
-    if (known != NULL) {
-        coordinator_take_return(&a->turns, known);
-        return;
-    }
-    answer = guess_answer(a, record, groups);
-    apply_add_newcomer(a, record, groups, &answer);
+    newcomer_admit(&a->roll,
+        &(struct newcomer_terms){.asked = plan_answers_hosts(&a->answers),
+            .writes = &a->change.writes,
+            .redefined = list_redefined,
+            .data = &a->change},
+        &(struct roll_facts){.name = record->head.name,
+            .groups = groups,
+            .record = record,
+            .asked = plan_answers_find(&a->answers, record->head.name),
+            .is_first = first != NULL && texts_have(groups, first)});
 }
 
 /* Reads the records matching the pattern, or all if it is NULL, and admits each absent host that
@@ -139,7 +57,7 @@ static int admit_running(struct apply *a, const char *pattern, json_t *absent)
     for (size_t i = 0; i < now.n && r == 0; i++) {
         const char *name = now.hosts[i]->head.name;
 
-        if (json_object_get(absent, name) != NULL && can_be_called(now.hosts[i])) {
+        if (json_object_get(absent, name) != NULL) {
             admit(a, now.hosts[i], field_texts(&a->memory, absent, name));
         }
     }
@@ -155,7 +73,7 @@ int apply_admit_newcomers(struct apply *a)
 
     json_object_foreach(all, name, groups)
     {
-        if (was_absent(a, name) && is_concerned(a, groups)) {
+        if (newcomer_is_expected(&a->roll, name) && is_concerned(a, groups)) {
             (void)json_object_set(absent, name, groups);
         }
     }

@@ -1,4 +1,4 @@
-/* Asks the hosts about a new version, and shows their answers. apply_plan_verdict.c judges them.
+/* Asks the hosts about a new version, and shows their answers. fleet/plan_verdict.h judges them.
  *
  * The plan of an apply proposes values, as any plan does (plan_ask.h), and also a bundle for each
  * changed group. The hosts read all keys themselves, so a group that lacks a permission cannot be
@@ -13,6 +13,7 @@
 #include "failed_checks.h"
 #include "participant.h"
 #include "plan_ask.h"
+#include "plan_invitation.h"
 #include "plan_keys.h"
 #include "tree_pack.h"
 #include "values_txn.h"
@@ -74,118 +75,43 @@ static char *describe_lack(const struct apply *a, const struct site_group *g)
         names, g->name);
 }
 
-/* Returns whether unchanged services must report their edited files too. A normal apply needs no
- * answer from the unchanged hosts. */
-static bool wants_edits(const struct apply *a)
+static void invite_host(
+    struct apply *a, const struct plan_terms *terms, const struct membership *member)
 {
-    return a->options.repairs || a->options.is_dry_run || a->is_for_edits;
-}
+    const struct plan_host h = {.name = (char *)member->host,
+        .groups = member->groups,
+        .record = fleet_find(&a->store.fleet, member->host)};
+    _cleanup_free_ char *lack = NULL;
 
-static bool is_running(const struct host_record *record)
-{
-    return record != NULL && record->is_alive && record->head.takes_site;
-}
-
-/* Returns whether the host has a service from the store. A host without such a service may not
- * even see the question. */
-static bool has_site_service(const struct host_record *record)
-{
-    host_record_for_each (s, record) {
-        if (s->from[0] != '\0') {
-            return true;
-        }
+    switch (invitation_of(terms, &h, plan_answers_find(&a->answers, h.name) != NULL)) {
+    case INVITATION_NONE:
+        break;
+    case INVITATION_ASKED:
+        plan_answers_expect_site(&a->answers, h.name, h.record);
+        break;
+    case INVITATION_UNABLE:
+        lack = describe_lack(
+            a, site_find_group(&a->change.site, invitation_lacking_group(terms, h.groups)));
+        plan_answers_pass_over(&a->answers, h.name, lack);
+        break;
     }
-    return false;
 }
 
-/* Returns whether the plan must ask this host, even if it reads no changed key. */
-static bool is_asked(const struct apply *a, const char *host, struct texts groups)
+static void invite_hosts(struct apply *a)
 {
-    const struct host_record *record = fleet_find(&a->store.fleet, host);
-    const bool is_new = plan_answers_find(&a->answers, host) == NULL && groups.n > 0;
-    /* A host that takes no site yet reports no service that reads the values, but it will get
-     * them later. */
-    const bool ignores_values =
-        record != NULL && !record->head.takes_site && a->change.writes.n > 0;
+    const struct plan_terms terms = apply_plan_terms(a);
+    const struct site *site = &a->change.site;
+    const int64_t queued_since_ms = a->plan.queue.arrived_at != 0 ? a->record.time_ms : 0;
 
-    if (is_new && is_running(record)) {
-        if (wants_edits(a) && has_site_service(record)) {
-            return true;
-        }
-        if (a->retries && texts_have(a->store.reach.failed, host)) {
-            return true;
-        }
-        if (a->runs_setups && record->head.left_setups.n > 0) {
-            return true;
-        }
-    }
-    for (size_t i = 0; i < groups.n; i++) {
-        const struct site_group *g = site_find_group(&a->change.site, groups.items[i]);
-
-        if (apply_proposes(a, g) || (g != NULL && ignores_values)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Returns the first of these groups that awaits a permission, or NULL. */
-static const struct site_group *lacking_group(const struct apply *a, struct texts groups)
-{
-    for (size_t i = 0; i < groups.n; i++) {
-        const struct site_group *g = site_find_group(&a->change.site, groups.items[i]);
-
-        if (g != NULL && apply_awaits_grant(a, g->name)) {
-            return g;
-        }
-    }
-    return NULL;
-}
-
-static bool takes_part(const struct host_record *record)
-{
-    return is_running(record) && !record->head.pause.is_set;
-}
-
-static void expect_members(struct apply *a)
-{
+    a->answers = plan_answers_expect(&a->store.fleet, &a->change.writes, NULL);
     snapshot_for_each_host (h, &a->store) {
-        const struct site_group *lacking = lacking_group(a, h->groups);
-        const char *host = h->host;
-
-        if (lacking != NULL && takes_part(fleet_find(&a->store.fleet, host))) {
-            _cleanup_free_ char *lack = describe_lack(a, lacking);
-
-            plan_answers_pass_over(&a->answers, host, lack);
-        } else if (lacking != NULL || is_asked(a, host, h->groups)) {
-            plan_answers_expect_site(&a->answers, host, fleet_find(&a->store.fleet, host));
-        }
+        invite_host(a, &terms, h);
     }
-}
-
-/* Returns whether the host was paused while this apply was waiting for the lock. The plan still
- * needs an answer from this host. The operator may have paused it to stop the previous apply, and
- * this apply may well have the same change. */
-static bool was_paused_meanwhile(const struct apply *a, const char *host)
-{
-    const struct host_record *record = fleet_find(&a->store.fleet, host);
-
-    if (a->plan.queue.arrived_at == 0 || record == NULL) {
-        return false;
-    }
-    return record->head.pause.is_set && record->head.pause.since_ms > a->record.time_ms;
-}
-
-static void need_hosts_of(struct apply *a, const char *group)
-{
-    for (size_t i = 0; i < a->answers.n; i++) {
-        struct plan_host *h = &a->answers.hosts[i];
-        const bool was_running = h->is_awaited || was_paused_meanwhile(a, h->name);
-
-        if (was_running && texts_have(snapshot_groups_of(&a->store, h->name), group)) {
-            h->is_needed = true;
-            h->groups = snapshot_groups_of(&a->store, h->name);
-            h->record = fleet_find(&a->store.fleet, h->name);
+    apply_describe_asked_hosts(a);
+    for (size_t i = 0; i < site->n_groups && !terms.is_rollback; i++) {
+        if (changeset_concerns_group(&a->change, &site->groups[i])) {
+            invitation_need_group(
+                plan_answers_hosts(&a->answers), site->groups[i].name, queued_since_ms);
         }
     }
 }
@@ -199,10 +125,10 @@ static struct plan_question question_of(struct apply *a)
 {
     const struct apply_options *o = &a->options;
 
-    return (struct plan_question){.names_groups = !wants_edits(a),
+    return (struct plan_question){.names_groups = !apply_wants_edits(a),
         .groups = propose_groups(a),
         .secret_roles = a->proposal.secret_roles,
-        .wants_edits = wants_edits(a),
+        .wants_edits = apply_wants_edits(a),
         .retries = a->retries,
         .runs_setups = a->runs_setups,
         .diff_host = o->skips_checks ? NULL : o->diff_host,
@@ -250,13 +176,7 @@ int apply_plan(struct apply *a, struct strbuf *ret_diffs)
     int r;
 
     apply_set_lease(a);
-    a->answers = plan_answers_expect(&a->store.fleet, &a->change.writes, NULL);
-    expect_members(a);
-    for (size_t i = 0; i < a->change.site.n_groups && !a->policy.is_lenient; i++) {
-        if (changeset_concerns_group(&a->change, &a->change.site.groups[i])) {
-            need_hosts_of(a, a->change.site.groups[i].name);
-        }
-    }
+    invite_hosts(a);
     if (o->diff_host != NULL && !o->skips_checks) {
         const struct texts groups = snapshot_groups_of(&a->store, o->diff_host);
 

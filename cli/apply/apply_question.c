@@ -7,6 +7,7 @@
 
 #include "apply_state.h"
 #include "fleet_pages.h"
+#include "newcomers.h"
 
 enum { PROMPT_LOOK_MS = 100 };
 
@@ -34,18 +35,6 @@ static bool hears_yes(const struct apply *a, const char *question)
     return input.revents != 0 && cmd_read_yes();
 }
 
-/* Returns whether the version changes any host. The coordinator looks for returned hosts only after
- * the waves. If no host changes, there is no wave, so check_hosts must look for them. */
-static bool has_changed_host(const struct apply *a)
-{
-    host_table_for_each (h, a->turns.all) {
-        if (apply_host_changes(h)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Returns CMD_SAID_NO if a host was absent in the plan, and runs now. */
 static int check_hosts(struct apply *a)
 {
@@ -53,10 +42,7 @@ static int check_hosts(struct apply *a)
     const int r = fleet_read_brief(a->cli->rpc, &now, &a->error);
 
     for (size_t i = 0; i < now.n && r == 0; i++) {
-        const struct host_record *h = now.hosts[i];
-        const bool was_absent = json_is_true(json_object_get(a->unproven, h->head.name));
-
-        if (was_absent && h->is_alive && !h->head.pause.is_set) {
+        if (newcomer_has_returned(&a->roll, now.hosts[i])) {
             return CMD_SAID_NO;
         }
     }
@@ -71,7 +57,7 @@ int apply_step_in_again(struct apply *a)
         return r;
     }
     r = apply_check_unchanged(a);
-    if (r == 0 && json_object_size(a->unproven) > 0 && !has_changed_host(a)) {
+    if (r == 0 && newcomers_would_be_missed(&a->roll)) {
         r = check_hosts(a);
     }
     if (r == CMD_SAID_NO) {

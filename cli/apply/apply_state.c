@@ -42,9 +42,8 @@ void apply_init(struct apply *a, struct cli *cli, const struct apply_options *op
         .record = {.time_ms = (int64_t)clock_wall_ms(), .release = release_version},
         .plan = {.rpc = cli->rpc, .progress = &a->progress},
         .uploaded = json_object(),
-        .positions = json_object(),
-        .setups = json_object(),
-        .unproven = json_object()};
+        .roll.turns = &a->turns,
+        .setups = json_object()};
     snapshot_init(&a->store);
     a->plan.queue.manner = manner_of(a);
     a->record.author = text_keep(&a->memory, author);
@@ -71,10 +70,8 @@ void apply_deinit(struct apply *a)
     plan_queue_leave(&a->plan.queue);
     (void)plan_lease_revoke(a->signature.changing);
     coordinator_deinit(&a->turns);
-    free(a->turns.all.hosts);
+    host_roll_deinit(&a->roll);
     json_decref(a->uploaded);
-    json_decref(a->positions);
-    json_decref(a->unproven);
     json_decref(a->setups);
     strbuf_deinit(&a->commit.replaced);
     tree_deinit(&a->proposal.bundles);

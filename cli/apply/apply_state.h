@@ -16,8 +16,10 @@
 #include "changeset.h"
 #include "cluster_troubles.h"
 #include "commands.h"
+#include "host_roll.h"
 #include "open_plan.h"
 #include "plan_answers.h"
+#include "plan_terms.h"
 #include "progress.h"
 #include "role_edits.h"
 #include "snapshot_read.h"
@@ -125,10 +127,8 @@ struct apply {
     struct apply_proposal proposal;
     struct plan_answers answers;
     struct coordinator turns;
-    json_t *positions; /* the position of each host in turns.all, by its name */
-    json_t *setups;    /* by host: null after its claim, and then {SERVICE: whether it has ended} */
-    /* The hosts with unknown new files; the value is true if they have not answered. */
-    json_t *unproven;
+    struct host_roll roll;
+    json_t *setups; /* by host: null after its claim, and then {SERVICE: whether it has ended} */
     enum apply_verdict verdict;
     bool had_down; /* some service was down before the write */
     /* Hosts have refused puts, so a failure may be due to these puts, and not to the version. */
@@ -334,6 +334,13 @@ void apply_show_summary(struct apply *a);
 /* Returns whether each host that takes part must answer the plan, and must be able to read what
  * it needs. */
 bool apply_needs_answers(const struct apply *a);
+/* Returns whether unchanged services must report their edited files too. A normal apply needs no
+ * answer from the unchanged hosts. */
+bool apply_wants_edits(const struct apply *a);
+/* Returns the facts for the rules of a plan. Their lists lie in a->memory. */
+struct plan_terms apply_plan_terms(struct apply *a);
+/* Gives each host of a->answers its groups and its record. */
+void apply_describe_asked_hosts(struct apply *a);
 /* Marks a refusing host as broken if the live version fails there too. Returns whether the plan
  * has passed. */
 bool apply_weigh_answers(struct apply *a);
@@ -354,14 +361,10 @@ size_t apply_find_edits(struct apply *a);
 
 /* ---- apply_hosts.c ---- */
 
-/* Makes turns.all from the answers to the plan and the records. */
+/* Makes the roll and turns.all from the answers to the plan and the records. */
 void apply_find_hosts(struct apply *a);
 /* Returns the host in turns.all with this name, or NULL. */
 struct apply_host *apply_host_named(const struct apply *a, const char *name);
-/* Adds a host that has missed the plan, if this answer has a changed service. Pointers to hosts
- * become invalid. */
-void apply_add_newcomer(struct apply *a, const struct host_record *record, struct texts groups,
-    const struct plan_answer *answer);
 
 /* ---- apply_newcomers.c ---- */
 
@@ -371,10 +374,13 @@ int apply_admit_newcomers(struct apply *a);
  * uncalled hosts, as an array, which the caller owns. */
 json_t *apply_settle_newcomers(struct apply *a);
 
-/* ---- apply_proof.c ---- */
+/* ---- apply_untested.c ---- */
 
 /* After the write: names the untested hosts and services. */
 void apply_name_untested(struct apply *a);
+
+/* ---- apply_proof.c ---- */
+
 /* Returns the value of the group's SITE_PROOF, which the caller frees. */
 char *apply_proof(const struct apply *a, const struct site_group *g);
 

@@ -8,7 +8,7 @@
 #include "drift_rows.h"
 #include "hint.h"
 #include "overview.h"
-#include "scope.h"
+#include "plan_invitation.h"
 #include "site_keys.h"
 
 enum {
@@ -23,36 +23,6 @@ struct plan_host *plan_answers_find(const struct plan_answers *a, const char *na
     size_t position;
 
     return name_set_find(&a->names, name, &position) ? &a->hosts[position] : NULL;
-}
-
-const struct plan_line *plan_answers_find_change(
-    const struct plan_answers *a, const char *group, const char *service)
-{
-    for (size_t h = 0; h < a->n; h++) {
-        const struct plan_answer *answer = &a->hosts[h].answer;
-
-        for (size_t i = 0; i < answer->n_lines; i++) {
-            const struct plan_line *line = &answer->lines[i];
-            const bool is_of_group =
-                line->canary.group != NULL && strcmp(line->canary.group, group) == 0;
-
-            if (is_of_group && strcmp(line->service, service) == 0) {
-                return line;
-            }
-        }
-    }
-    return NULL;
-}
-
-bool plan_host_is_absent(const struct plan_host *h)
-{
-    if (h->is_awaited) {
-        return true;
-    }
-    if (h->answer.n_lines == 0) {
-        return false;
-    }
-    return h->answer.lines[0].result == PLAN_PAUSED || h->answer.lines[0].result == PLAN_SILENT;
 }
 
 static void set_awaited(struct plan_answers *a, struct plan_host *h, bool is_awaited)
@@ -105,26 +75,6 @@ static void set_paused(struct plan_answers *a, const struct host_record *host)
 
 /* ---- the hosts that must agree ---- */
 
-static bool covers_any(const char *scope, const struct tree *proposal)
-{
-    for (size_t i = 0; i < proposal->n && scope[0] == '/'; i++) {
-        if (scope_covers(bytes_str(scope), proposal->entries[i].key)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-bool plan_concerns_service(const struct tree *proposal, const struct service_line *s)
-{
-    for (size_t i = 0; i < s->keys.n; i++) {
-        if (covers_any(s->keys.items[i], proposal)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Returns whether the service reads a proposed key. */
 static bool add_scopes(
     struct plan_answers *a, const struct service_line *s, const struct tree *proposal)
@@ -132,7 +82,7 @@ static bool add_scopes(
     bool ret = false;
 
     for (size_t i = 0; i < s->keys.n; i++) {
-        if (covers_any(s->keys.items[i], proposal)) {
+        if (plan_concerns_scope(proposal, s->keys.items[i])) {
             if (a->has_scopes) {
                 name_set_add(&a->scopes, s->keys.items[i]);
             }
@@ -191,14 +141,22 @@ struct plan_answers plan_answers_expect(
 void plan_answers_expect_site(
     struct plan_answers *a, const char *name, const struct host_record *record)
 {
-    if (record == NULL || !record->is_alive) {
-        set_silent(a, name, record);
-    } else if (record->head.pause.is_set) {
-        set_paused(a, record);
-    } else if (record->head.takes_site) {
+    switch (attendance_of(record)) {
+    case ATTENDANCE_ANSWERS:
         await_host(a, record, NULL);
-    } else if (plan_answers_find(a, name) == NULL) {
-        set_result(a, name, PLAN_NOT_CHECKED, "its decree.conf lacks services-from-store = yes");
+        break;
+    case ATTENDANCE_SILENT:
+        set_silent(a, name, record);
+        break;
+    case ATTENDANCE_PAUSED:
+        set_paused(a, record);
+        break;
+    case ATTENDANCE_WITHOUT_SITE:
+        if (plan_answers_find(a, name) == NULL) {
+            set_result(
+                a, name, PLAN_NOT_CHECKED, "its decree.conf lacks services-from-store = yes");
+        }
+        break;
     }
 }
 

@@ -4,21 +4,9 @@
 
 #include "fleet.h"
 #include "name_set.h"
-#include "plan_answer.h"
+#include "plan_host.h"
 #include "table.h"
 #include "tree.h"
-
-/* A host that must agree. Until it answers, a line of the command stands for its answer. */
-struct plan_host {
-    char *name;
-    struct plan_answer answer; /* without lines: the host would change nothing */
-    bool is_awaited;
-    bool is_needed;      /* it was running when an apply for its group began; the apply sets this */
-    struct texts groups; /* borrowed; of a needed host, as is the record */
-    const struct host_record *record;
-    bool is_returning; /* it is awaited, and has said that it still rolls an earlier apply back */
-    bool is_working;   /* it is awaited, and has said that its checks run */
-};
 
 /* All owned. */
 struct plan_answers {
@@ -32,10 +20,11 @@ struct plan_answers {
     struct name_set told_causes; /* errors printed already, with their line of the site */
 };
 
-/* It has not answered, is gone, or is paused. */
-bool plan_host_is_absent(const struct plan_host *h);
-/* Whether the service reads a proposed key. */
-bool plan_concerns_service(const struct tree *proposal, const struct service_line *s);
+static inline struct plan_hosts plan_answers_hosts(const struct plan_answers *a)
+{
+    return (struct plan_hosts){a->hosts, a->n};
+}
+
 /* Finds the readers of the proposed keys, and drops the parsed lines of the records. advice: for
  * a host that does not answer; or NULL. */
 struct plan_answers plan_answers_expect(
@@ -48,9 +37,6 @@ void plan_answers_pass_over(struct plan_answers *a, const char *name, const char
 void plan_answers_deinit(struct plan_answers *a);
 /* NULL if the plan does not concern the host. */
 struct plan_host *plan_answers_find(const struct plan_answers *a, const char *name);
-/* Any host's line for this service of the site; NULL if it changes nowhere. */
-const struct plan_line *plan_answers_find_change(
-    const struct plan_answers *a, const char *group, const char *service);
 /* Takes any text that a host has written. Returns the host if this is its first answer to the plan
  * with this number, or says that it is working; else NULL. */
 const struct plan_host *plan_answers_take(
