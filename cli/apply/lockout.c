@@ -10,9 +10,10 @@
  * plan's lease expires, and the hosts roll back. */
 #include "lockout.h"
 
+#include <errno.h>
+
 #include "clock.h"
 #include "login_files.h"
-#include "tunnel.h"
 
 enum {
     PAUSE_S = 31, /* `ufw limit` counts the connections of 30 s, also the rejected connections */
@@ -141,6 +142,11 @@ static int take_baseline(struct lockout *l, const struct login_result *result)
     const char *own_name = find_host(l->a, result->name);
     const char *host = own_name != NULL ? own_name : find_ssh_host(l->a, ssh_host);
 
+    if (result->is_cut_off) {
+        (void)err_set(&l->a->error, -ETIMEDOUT, "cannot test the SSH login: %s", result->cause);
+        l->state = LOCKOUT_OVER;
+        return CMD_SAID_NO;
+    }
     if (result->kind == ROUTE_NONE) {
         const char *when = l->host == NULL ? "already before the change" : "at its first login";
 
@@ -167,7 +173,7 @@ static int look_at_baseline(struct lockout *l)
 
 static struct texts list_ssh_hosts(struct arena *memory)
 {
-    _cleanup_free_ char *list = tunnel_hosts();
+    _cleanup_free_ char *list = login_probe_hosts();
     _cleanup_str_list_ struct str_list words = str_list_split(list);
     struct texts all = {0};
 
@@ -185,9 +191,8 @@ int lockout_begin(struct lockout *l)
         return 0;
     }
     l->ssh_hosts = list_ssh_hosts(&l->a->memory);
-    l->why_not =
-        "no SSH host of this command tests the change. On Linux, name one with --ssh HOST; "
-        "or add --bake 2m, and log in to the canary meanwhile";
+    l->why_not = "no SSH host of this command tests the change. Name one with --ssh HOST; "
+                 "or add --bake 2m, and log in to the canary meanwhile";
     r = try_next_host(l);
     while (r == 0 && l->state == LOCKOUT_BASELINE) {
         r = rpc_idle(l->a->cli->rpc, LOOK_MS);
@@ -220,7 +225,7 @@ static void judge(struct lockout *l, const struct login_result *result)
 
         say_untested(l, why);
         l->state = LOCKOUT_OVER;
-    } else if (l->state == LOCKOUT_FIRST_TRY) {
+    } else if (l->state == LOCKOUT_FIRST_TRY && !result->is_cut_off) {
         apply_say(a, "login    ssh %s fails (%s); trying again in %d s, in case of a rate limit\n",
             l->ssh_host, result->cause, PAUSE_S);
         l->retry_ms = clock_boot_ms() + (uint64_t)PAUSE_S * 1000;

@@ -11,9 +11,13 @@
 #include "clock.h"
 #include "escape.h"
 #include "file.h"
+#include "script_login.h"
 #include "ssh_process.h"
+#include "tunnel.h"
 
 enum { REPORT_BYTES_MAX = 1024 * 1024, LOOK_MS = 100 };
+
+constexpr uint64_t SCRIPT_ANSWER_MS = 75 * 1000; /* the script gives ssh a minute */
 
 /* ---- the keeper ---- */
 
@@ -74,7 +78,14 @@ _noreturn_ static void probe(
 
 /* ---- the command ---- */
 
-int login_probe_start(
+char *login_probe_hosts(void)
+{
+    const char *of_script = script_login_hosts();
+
+    return of_script != nullptr ? xstrdup(of_script) : tunnel_hosts();
+}
+
+static int start_keeper(
     struct login_probe *p, const char *host, const char *endpoint, struct err *reterr)
 {
     _cleanup_close_ int report_fd = file_in_memory(BYTES_LITERAL(""));
@@ -101,8 +112,18 @@ int login_probe_start(
 
         probe(&k, host, endpoint, report_fd);
     }
-    *p = (struct login_probe){pid, TAKE_FD(report_fd)};
+    *p = (struct login_probe){.pid = pid, .report_fd = TAKE_FD(report_fd)};
     return 0;
+}
+
+int login_probe_start(
+    struct login_probe *p, const char *host, const char *endpoint, struct err *reterr)
+{
+    if (script_login_hosts() == nullptr) {
+        return start_keeper(p, host, endpoint, reterr);
+    }
+    *p = (struct login_probe){.script_deadline_ms = clock_boot_ms() + SCRIPT_ANSWER_MS};
+    return script_login_ask(host, reterr);
 }
 
 static char *cut_line(struct bytes *text)
@@ -114,7 +135,7 @@ static char *cut_line(struct bytes *text)
 static struct login_result read_report(int fd)
 {
     _cleanup_strbuf_ struct strbuf report = {0};
-    struct login_result result;
+    struct login_result result = {};
     struct bytes rest;
 
     (void)lseek(fd, 0, SEEK_SET);
@@ -128,8 +149,26 @@ static struct login_result read_report(int fd)
     return result;
 }
 
+static bool look_at_script(const struct login_probe *p, struct login_result *ret)
+{
+    if (script_login_look(ret)) {
+        return true;
+    }
+    if (clock_boot_ms() < p->script_deadline_ms) {
+        return false;
+    }
+    *ret = (struct login_result){.kind = ROUTE_NONE,
+        .name = xstrdup(""),
+        .cause = xstrdup("the connection to your workstation is lost"),
+        .is_cut_off = true};
+    return true;
+}
+
 bool login_probe_look(struct login_probe *p, struct login_result *ret)
 {
+    if (script_login_hosts() != nullptr) {
+        return look_at_script(p, ret);
+    }
     if (waitpid(p->pid, NULL, WNOHANG) == 0) {
         return false;
     }

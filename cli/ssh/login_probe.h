@@ -1,4 +1,5 @@
-/* Logs in to an SSH host anew, past the user's shared connection, while the command goes on. */
+/* Logs in to an SSH host anew, past the user's shared connection, while the command goes on.
+ * If the script for macOS runs the command, the script logs in (script_login.h). */
 #ifndef DECREE_CLI_LOGIN_PROBE_H
 #define DECREE_CLI_LOGIN_PROBE_H
 
@@ -7,8 +8,9 @@
 
 /* Begin with {0}. */
 struct login_probe {
-    pid_t pid; /* 0: it does not run */
+    pid_t pid; /* 0: no keeper runs */
     int report_fd;
+    uint64_t script_deadline_ms; /* for the answer of the script */
 };
 
 /* The texts are owned, and safe for a terminal. */
@@ -17,7 +19,11 @@ struct login_result {
     char *name;  /* of the host: by `decree connect`, or else by the user's configuration */
     char *cause; /* unless the kind is ROUTE_CONNECTS */
     bool rejects_host_key;
+    bool is_cut_off; /* the script has not answered, so its open connection is lost too */
 };
+
+/* Returns the user's SSH hosts with commas between, or "". The caller frees the text. */
+char *login_probe_hosts(void);
 
 /* A host without `decree connect` must forward to the endpoint. ssh may prompt at the terminal.
  * Returns 0 or -errno. */

@@ -12,7 +12,7 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import decree, end_process, environment, free_ports, program, until
+from cluster import TOP, end_process, environment, free_ports, program, until
 from secure_lab import read
 from site_folder import write_files
 from site_lab import LIMIT_S, SiteLab
@@ -64,6 +64,8 @@ def listens(port):
 class SshdCase(unittest.TestCase):
     """The server calls itself "a"."""
 
+    command = [program("decree")]
+
     def setUp(self):
         self.lab = self.enterContext(SiteLab())
         self.top = top = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(dir="/tmp")))
@@ -99,12 +101,13 @@ class SshdCase(unittest.TestCase):
         return lab.root("token", "create", "--for", user, "--role", "root").split()[-1].strip("'")
 
     def type(self, *words, code=0, **variables):
-        done = decree(*words, env={**self.env, **variables}, stderr=subprocess.STDOUT, start_new_session=True)
+        done = subprocess.run([*self.command, *words], env={**self.env, **variables}, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, text=True, timeout=120, start_new_session=True, check=False)
         self.assertEqual(done.returncode, code, f"{words}\n{done.stdout}")
         return done.stdout
 
     def start(self, *words, **more):
-        process = subprocess.Popen([program("decree"), *words], env=self.env, stdin=subprocess.DEVNULL, start_new_session=True, **more)
+        process = subprocess.Popen([*self.command, *words], env=self.env, stdin=subprocess.DEVNULL, start_new_session=True, **more)
         self.addCleanup(end_process, process)
         return process
 
@@ -135,7 +138,7 @@ class SshdCase(unittest.TestCase):
         pid, terminal = pty.fork()
         if pid == 0:
             signal.signal(signal.SIGINT, signal.SIG_DFL)
-            os.execve(program("decree"), ["decree", *words], self.env)
+            os.execve(self.command[0], [*self.command, *words], self.env)
         self.addCleanup(os.close, terminal)
         for prompt, answer in dialogue:
             shown = b""
@@ -168,3 +171,9 @@ class LockoutCase(SshdCase):
 
     def apply(self, *words, code=0):
         return self.type("apply", str(self.lab.site), "--yes", "--strict", *words, code=code)
+
+
+class ScriptCase(LockoutCase):
+    """The user has only the script for macOS, whose sh is bash."""
+
+    command = [shutil.which("bash"), "--posix", f"{TOP}/packaging/macos/decree"]

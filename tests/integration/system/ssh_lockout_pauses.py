@@ -1,12 +1,14 @@
 """New logins that fail during an apply. Each case waits for the pause of a rate limit."""
 
+import os
 import signal
 import subprocess
 
+from cluster import until
 from secure_lab import read
 from site_folder import write_files
 from site_lab import LIMIT_S, REFUSED
-from sshd_lab import LockoutCase
+from sshd_lab import LockoutCase, ScriptCase
 
 
 class Lockout(LockoutCase):
@@ -58,3 +60,33 @@ class Lockout(LockoutCase):
         self.lab.write({"web/conf.d/tree.conf": f"[service]\n[tree all]\nsrc = tree\ndest = {folder}\n",
                         "web/files/tree/z/authorized_keys": "# last\n", **{f"web/files/tree/{i}": "text" for i in range(25)}})
         self.assertIn("ssh one still works", self.apply())
+
+
+class Script(ScriptCase):
+    def expect_old_keys(self):
+        self.assertEqual((self.lab.versions(), self.lab.files("authorized_keys")), ([1], [self.keys.strip()]))
+
+    def test_a_lost_key_fails_the_version(self):
+        self.set_keys("# nobody\n")
+        self.assertRegex(self.apply("--ssh", "shared", code=REFUSED), "(?s)Permission denied.*would lock you out")
+        self.expect_old_keys()
+        self.type("status", "--ssh", "one")
+
+    def test_an_account_without_a_shell_is_locked_out(self):
+        self.set_keys('command="false" ' + self.key_line("plain"))
+        self.assertIn("would lock you out", self.apply("--ssh", "one", code=REFUSED))
+        self.expect_old_keys()
+
+    def test_a_version_that_cuts_the_open_connections_too_is_rolled_back(self):
+        """To the server, a stopped workstation looks like a firewall that drops all packets."""
+        self.set_keys("# nobody\n")
+        apply = self.start("apply", self.lab.site, "--yes", "--ssh", "one", stdout=subprocess.PIPE, text=True)
+        self.addCleanup(apply.stdout.close)
+        self.assertTrue(any("trying again" in line for line in apply.stdout))
+        os.killpg(apply.pid, signal.SIGSTOP)
+        try:
+            until(180, "the keys are back", lambda: self.lab.files("authorized_keys") == [self.keys.strip()])
+        finally:
+            os.killpg(apply.pid, signal.SIGCONT)
+        self.assertEqual(apply.wait(LIMIT_S), REFUSED)
+        self.expect_old_keys()
