@@ -19,11 +19,11 @@ cli_sources(calls
     etcd_lacks.c key_pages.c read_ahead.c rpc.c rpc_batch.c rpc_call.c store_kind.c)
 cli_sources(common
     child.c cluster_name.c colour.c command_line.c commands.c habits.c hint.c log_walk.c progress.c put_batch.c secret_marks.c
-    selection.c site_place.c table.c table_layout.c this_host.c values_txn.c)
+    selection.c site_place.c table.c table_layout.c this_host.c value_reads.c values_txn.c)
 cli_sources(login
     chosen_cluster.c host_login.c kept_logins.c login.c login_reach.c login_variable.c named_login.c)
 cli_sources(wait
-    arrival.c awaited_write.c brief_hosts.c host_watch.c idle_write.c)
+    arrival.c awaited_write.c brief_hosts.c host_watch.c idle_write.c presence.c)
 cli_sources(trees
     bbolt.c changes.c changes_commit.c encrypted.c import_zookeeper.c revision_raise.c stray_files.c tree_consul.c
     tree_etcd.c tree_files.c tree_secrets.c tree_store.c tree_text.c)
@@ -50,10 +50,10 @@ cli_sources(checks
     site_typos.c site_undecided.c skipped_times.c)
 cli_sources(versions
     checkout.c hidden_changes.c line_merge.c list_diff.c masked_diff.c outcomes.c public_twins.c read_role.c site_diff.c site_difference.c
-    site_pack.c site_undo.c value_reads.c version_lookup.c versions.c)
+    site_pack.c site_undo.c version_lookup.c versions.c)
 cli_sources(plans
     drift_rows.c failed_checks.c open_plan.c plan_answers.c plan_ask.c plan_lease.c plan_queue.c
-    plan_files_view.c plan_rivals.c plan_summary.c presence.c short_diff.c)
+    plan_files_view.c plan_rivals.c plan_summary.c short_diff.c)
 cli_sources(signing
     ignored_write.c signed_scopes.c signed_store.c signed_store_calls.c signing_key.c token_pin.c)
 cli_sources(origin

@@ -40,6 +40,8 @@ struct host_turn {
     bool has_vanished;    /* the host had passed, and then the lease of its answer expired */
     int64_t passed_round; /* the round of verification in which the host last passed */
     enum departure departure;
+    /* When the command found the order to pause this host while it was at work; or 0. */
+    uint64_t paused_ms;
     enum call_parting parting; /* which files the host had when it last answered */
     bool works_again;          /* the host has rolled back, and its previous files have passed */
     bool has_baked;            /* the host has had the version for a whole bake */
@@ -64,8 +66,8 @@ struct host_drains {
 struct apply_host {
     /* The caller fills the members from here to has_failed_before, except for candidate.drawback
      * and candidate.kind_index, which coordinator_init sets. The coordinator also updates
-     * candidate.state, `health`, `excused`, `doubted` and is_down, from coordinator_init on. A host
-     * without changed services can only be a witness. */
+     * candidate.state, `health`, `excused`, `stuck`, `doubted` and is_down, from coordinator_init
+     * on. A host without changed services can only be a witness. */
     struct candidate candidate;
     struct texts groups;
     struct texts services; /* the names of the changed services, as in `candidate` */
@@ -81,6 +83,9 @@ struct apply_host {
     /* The changed services that were failing before the apply. Their failure with the new version
      * is *excused*: it does not count against the version (confirmation.h). */
     struct texts excused;
+    /* The changed services that work, but have an edited file or a failed write. Only the failure
+     * to write their new files is excused, and no failure of a check, a reload or a test. */
+    struct texts stuck;
     /* The failing services that the host tests again at the start of its turn. If such a service
      * works by then, it loses its excuse. */
     struct texts doubted;
@@ -93,6 +98,7 @@ struct apply_host {
     /* The coordinator fills the remaining members. */
     unsigned wave_number; /* from 1; see wave_plan.h */
     bool has_dropped_out; /* the host has left the apply, and has not passed since */
+    bool was_busy;        /* a rollback or a restart has skipped it for an earlier change */
     /* The host has missed the plan, so its health was unknown before its call. */
     bool has_missed_plan;
     /* Excused services that have failed with the new version too. Further calls leave them out. */

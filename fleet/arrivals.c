@@ -57,7 +57,10 @@ void arrivals_expect(struct arrivals *a, const struct site_host *host)
     a->has_site_hosts = true;
     h->site_revision = MAX(host->revision, INT64_C(1));
     h->is_excused = host->is_excused;
+    h->is_mute = host->is_mute;
     h->is_unchanged = host->is_unchanged;
+    h->is_redefined = host->is_redefined;
+    h->has_passed = host->has_passed;
     h->broken = host->broken;
     h->has_failed = host->failure != NULL;
     if (h->has_failed) {
@@ -113,6 +116,11 @@ void arrivals_set_alive(struct arrivals *a, const char *name, bool is_alive)
 
     h->is_alive = is_alive;
     h->has_old_sign = false;
+}
+
+void arrivals_take_pause(struct arrivals *a, const char *name)
+{
+    with_news(a, find(a, name))->has_pause_order = true;
 }
 
 static int by_name(const void *a, const void *b)
@@ -215,6 +223,11 @@ static void judge(struct arrivals *a, struct arrival_host *h, uint64_t now_ms)
         return;
     }
     verdict = is_newcomer(a, h) ? (struct verdict){0} : verdict_on_host(a->change, &host);
+    if (h->has_pause_order && verdict.state == ARRIVAL_WAITING) {
+        verdict_deinit(&verdict);
+        verdict = (struct verdict){
+            true, ARRIVAL_PAUSED, NULL, xstrdup("its agent has not confirmed the pause yet")};
+    }
     if (h->is_excused && verdict.state == ARRIVAL_WAITING) {
         verdict.state = ARRIVAL_SILENT;
     }
@@ -428,4 +441,58 @@ enum outcome arrivals_judge(struct arrivals *a, uint64_t now_ms, bool is_over)
         return OUTCOME_ARRIVED;
     }
     return is_over ? OUTCOME_TIMEOUT : OUTCOME_OPEN;
+}
+
+/* ---- a version that reaches no host ---- */
+
+static bool is_changed(struct arrivals *a, const struct arrival_host *h)
+{
+    const struct verdict_host host = to_judge(a, h);
+
+    if (h->is_redefined || h->has_passed) {
+        return true;
+    }
+    if (h->record == NULL) {
+        return h->site_revision == a->change->revision;
+    }
+    host_record_for_each (line, h->record) {
+        if (verdict_on_service(a->change, &host, line).concern == CONCERN_CHANGED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_out_of_reach(const struct arrival_host *h)
+{
+    if (h->has_passed) {
+        return false;
+    }
+    if (!h->is_alive || h->has_pause_order) {
+        return true;
+    }
+    if (h->record != NULL && h->record->head.pause.is_set) {
+        return true;
+    }
+    /* A dead host keeps its sign of life for up to a minute. */
+    return h->is_mute && h->verdict.state == ARRIVAL_SILENT;
+}
+
+bool arrivals_reach_no_host(struct arrivals *a)
+{
+    const bool is_written = !a->change->is_repeated;
+    bool is_any_missed = false;
+
+    for (size_t i = 0; i < a->n_hosts; i++) {
+        const struct arrival_host *h = a->hosts[i];
+
+        if (!h->verdict.is_concerned || (is_written && !is_changed(a, h))) {
+            continue;
+        }
+        if (is_written ? !is_out_of_reach(h) : h->is_alive) {
+            return false;
+        }
+        is_any_missed = true;
+    }
+    return is_any_missed;
 }

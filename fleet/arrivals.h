@@ -29,7 +29,9 @@ struct arrival_host {
     struct host_record *before; /* owned; NULL until it is needed */
     int64_t site_revision;      /* as in struct verdict_host */
     struct texts broken;
-    bool is_alive, is_excused, is_unchanged, has_failed, has_news;
+    bool is_alive, is_excused, is_mute, is_unchanged, is_redefined, has_passed, has_failed,
+        has_news;
+    bool has_pause_order; /* it is paused, although its record may not say so */
     /* The read in progress has not yet returned the host's record, or its key below FLEET_ALIVE. */
     bool has_old_record, has_old_sign;
     struct verdict verdict;
@@ -78,10 +80,17 @@ void arrivals_set_record(struct arrivals *a, const char *name, struct bytes text
 /* Sets the record and the sign of life. */
 void arrivals_take_host(struct arrivals *a, struct host_record *record_consume);
 void arrivals_set_alive(struct arrivals *a, const char *name, bool is_alive);
+/* Reports an order to pause the host. The order counts by itself, since a dead or hanging host
+ * cannot confirm it. */
+void arrivals_take_pause(struct arrivals *a, const char *name);
 
 /* Judges each host with a changed record, and returns the outcome. OUTCOME_OPEN means that the
  * caller must go on waiting. is_over says that the timeout has passed. */
 enum outcome arrivals_judge(struct arrivals *a, uint64_t now_ms, bool is_over);
+/* Returns whether the version changes known hosts, and all of these are offline or paused. Hosts
+ * that it does not change do not count. If nothing was written, returns whether all hosts of the
+ * site are offline. Call it after arrivals_judge. */
+bool arrivals_reach_no_host(struct arrivals *a);
 /* Sorts `hosts` by name. */
 void arrivals_sort(struct arrivals *a);
 

@@ -25,5 +25,8 @@ enum baseline baseline_by_call(
     const struct host_call *call, const char *service, enum service_state state);
 /* Returns the baseline of a new connection to the store. `call` is nullptr in a plan. */
 enum baseline baseline_of_connection(const struct host_call *call);
+/* Returns how long new connections to the store may fail before that counts against the version.
+ * `call` is nullptr in a plan. */
+uint64_t baseline_connection_timeout_ms(const struct host_call *call);
 
 #endif

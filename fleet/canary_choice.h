@@ -54,7 +54,8 @@ struct candidate {
     /* Ranks hosts that are otherwise equal; the lowest number wins. coordinator_init sets it by
      * these criteria, the most important first:
      *
-     * - The host has few failing URLs in `verify`.
+     * - The host has no edited file and no failed write.
+     * - It has few failing URLs in `verify`.
      * - It has not failed in the last apply. With is_prepared, the failed host is preferred
      *   instead.
      * - It runs no member of the store. */

@@ -56,3 +56,20 @@ bool confirmation_excuses_service(const struct apply_host *h, const char *servic
     }
     return texts_have(h->turn.call.services, service) && texts_have(h->excused, service);
 }
+
+bool confirmation_finds_stuck(const struct apply_host *h, const struct call_answer *answer)
+{
+    if (answer->state != SERVICE_EDITED && answer->state != SERVICE_WRITE_FAILED) {
+        return false;
+    }
+    return texts_have(h->turn.call.services, answer->service) &&
+        texts_have(h->stuck, answer->service);
+}
+
+bool confirmation_excuses_answer(const struct apply_host *h, const struct call_answer *answer)
+{
+    if (confirmation_excuses_service(h, answer->service)) {
+        return true;
+    }
+    return h->turn.call.role == CALL_FOLLOWER && confirmation_finds_stuck(h, answer);
+}

@@ -8,7 +8,8 @@
  * - The host has left (enum departure), either before it swapped a file, or while its new files
  *   were passing their tests.
  * - Each changed service of the host has failed, and is *excused*: it was failing before the apply
- *   too. A canary has no excuse.
+ *   too. An earlier edit by hand or a failed write excuses only the writing of the files. A canary
+ *   has no excuse.
  *
  * The coordinator limits the first exception; see "Hosts that leave" in coordinator.h. Above all, a
  * pass does not excuse a host whose lease then expires. Such a host fails as lost, apart from a
@@ -32,9 +33,14 @@ enum confirmation {
 /* Returns how the host stands to the version. Only CONFIRMATION_MISSING counts as a failure.
  * last_round is the number of the newest round in which all hosts were asked to verify again. */
 enum confirmation confirmation_of(const struct apply_host *h, int64_t last_round);
-/* Returns whether a failure of this service in the host's current call is excused. This needs a
+/* Returns whether each failure of this service in the host's current call is excused. This needs a
  * host of a wave on which the service did not work with the live version. A canary has no
  * excuse. */
 bool confirmation_excuses_service(const struct apply_host *h, const char *service);
+/* Returns whether the answer says that the files of a service could not be written, as they could
+ * not before the apply. The host then knows nothing about the version. */
+bool confirmation_finds_stuck(const struct apply_host *h, const struct call_answer *answer);
+/* Returns whether the failure in this answer is excused. */
+bool confirmation_excuses_answer(const struct apply_host *h, const struct call_answer *answer);
 
 #endif

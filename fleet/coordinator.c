@@ -414,6 +414,7 @@ static void heed_left_down(struct coordinator *c, struct apply_host *h)
         return;
     }
     h->excused = texts_without(&c->memory, h->excused, h->health.left_down);
+    h->stuck = texts_without(&c->memory, h->stuck, h->health.left_down);
     for (size_t i = 0; i < h->services.n; i++) {
         if (texts_have(h->health.left_down, h->services.items[i])) {
             h->candidate.state = CANDIDATE_LEFT_DOWN;
@@ -518,7 +519,8 @@ uint64_t coordinator_foresee(struct coordinator *c)
 
 /* ---- life ---- */
 
-/* Ranks the hosts of a kind as canaries; the lowest number wins. Failing URLs weigh most, since
+/* Ranks the hosts of a kind as canaries; the lowest number wins. A host that may be unable to write
+ * the files comes last. Failing URLs weigh most among the rest, since
  * they cannot show the harm of a version. Next comes a failure in the last apply: the host itself
  * may be at fault, and must not block each retry. Last, a host that runs a member cannot show
  * whether the version cuts agents off from the store. */
@@ -531,8 +533,9 @@ static unsigned drawback_of(const struct apply_host *h)
      * hosts may be prepared, and the failed host has run the newest setup, so it is preferred among
      * them. */
     const bool is_avoided = h->has_failed_before != h->candidate.is_prepared;
+    const unsigned stuck_weight = h->stuck.n > 0 ? 4U * (UINT16_MAX + 1U) : 0;
 
-    return 4U * n_failing_pages + 2U * is_avoided + h->is_beside_member;
+    return stuck_weight + 4U * n_failing_pages + 2U * is_avoided + h->is_beside_member;
 }
 
 void coordinator_init(struct coordinator *c)

@@ -40,6 +40,9 @@
  *
  * Hosts that leave. A host that is paused, stopped or gone is skipped, within these limits:
  *
+ * - A host whose command hangs cannot confirm its pause. So 5 s after the command has found the
+ *   order, it ends the host's turn by itself. The host may have untested files then, so it fails an
+ *   apply, and a rollback goes on.
  * - A canary that leaves before the first wave is replaced, and the bake begins again.
  * - The apply stops if more than half of a group has left (turnout.h), or if two canaries of a kind
  *   have left after their pass. A host does not count for these two limits if it has joined or
@@ -241,11 +244,12 @@ bool coordinator_has_proven(const struct coordinator *c, const struct apply_host
 /* Hands in an answer of the host to this plan. An answer to an earlier call is ignored. */
 void coordinator_take_answer(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer, uint64_t now_ms);
-/* Returns whether the host has not claimed its call for 2 s. The command must then find out whether
- * the host still runs and whether it is paused, and call coordinator_take_presence. */
+/* Returns whether the host has not claimed its call for 2 s, or has been at work for 5 s. The
+ * command must then find out whether the host still runs and whether it is paused, and call
+ * coordinator_take_presence. */
 bool coordinator_misses(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms);
-/* Hands in the command's findings about a silent host. DEPARTURE_NONE means that it runs. */
-void coordinator_take_presence(struct apply_host *h, enum departure departure);
+/* Hands in the command's findings about such a host. DEPARTURE_NONE means that it runs. */
+void coordinator_take_presence(struct apply_host *h, enum departure departure, uint64_t now_ms);
 /* Reports that a host runs again after it has left. It gets a call in a further wave. */
 void coordinator_take_return(struct coordinator *c, struct apply_host *h);
 /* Reports that the lease of the host's answer has expired. */

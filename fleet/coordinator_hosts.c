@@ -9,6 +9,7 @@
 #include "coordinator_hosts.h"
 
 #include "confirmation.h"
+#include "plan_wait.h"
 #include "waves.h"
 
 enum {
@@ -23,6 +24,7 @@ enum {
     /* How long to wait for a passed host after the lease of its answer has expired. By then its
      * sign of life has expired too, or the host is back and has given the version up. */
     VANISHED_MS = 70 * 1000,
+    PAUSE_MS = 5000, /* how long a host at work has to confirm its pause */
     RESTART_MARGIN_MS = 1000,
     /* This percentage of the passed hosts, but at least one host, may vanish. */
     VANISHED_PERCENT = 2,
@@ -304,6 +306,7 @@ static void end_lenient_turn(struct coordinator *c, struct apply_host *h, struct
     if (h->turn.departure != DEPARTURE_NONE || h->turn.state == TURN_CALLED) {
         drop_out(c, h, answer);
     } else if (answer.result == CALL_UNFIT) {
+        h->was_busy = answer.is_busy;
         skip(c, h, is_broken ? RESULT_BROKEN : RESULT_SKIPPED, answer);
     } else {
         fail(c, h, RESULT_REFUSED, answer);
@@ -367,7 +370,18 @@ static void add_service(struct coordinator *c, struct texts *list, const char *s
 static void end_excuses(struct coordinator *c, struct apply_host *h, struct texts working)
 {
     h->excused = texts_without(&c->memory, h->excused, working);
+    h->stuck = texts_without(&c->memory, h->stuck, working);
     h->set_aside = texts_without(&c->memory, h->set_aside, working);
+}
+
+/* Lets another host become the canary, since this host cannot tell whether the version is at fault.
+ * It still takes the version in a wave, since the version may be the fix. */
+static void replace_canary(
+    struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
+{
+    canary_choice_skip(&c->choice, &h->candidate, CANDIDATE_FAILING);
+    move(c, h, TURN_WAITING);
+    report(c, h, RESULT_SKIPPED, *answer);
 }
 
 /* A host stops at its first failure. So after an excused service has failed, the host gets another
@@ -375,7 +389,14 @@ static void end_excuses(struct coordinator *c, struct apply_host *h, struct text
 static void take_failure(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer)
 {
-    if (!confirmation_excuses_service(h, answer->service)) {
+    const bool is_first_try = h->turn.state == TURN_WORKING && !h->turn.has_passed;
+    const bool can_be_replaced = h->turn.call.role == CALL_CANARY && is_first_try && !is_failing(h);
+
+    if (can_be_replaced && confirmation_finds_stuck(h, answer)) {
+        replace_canary(c, h, answer);
+        return;
+    }
+    if (!confirmation_excuses_answer(h, answer)) {
         end_turn(c, h, *answer);
         return;
     }
@@ -417,13 +438,11 @@ static void note_failing_service(
     }
 }
 
-/* Returns whether a canary has turned out to be failing before the change. It cannot tell whether
- * the version is at fault, so another host becomes the canary. The failing host still takes the
- * version in a wave, since the version may be the fix. */
+/* Returns whether a canary has turned out to be failing before the change. */
 static bool is_unfit_canary(
     const struct coordinator *c, const struct apply_host *h, const struct call_answer *answer)
 {
-    if (!is_awaited_canary(c, h) || is_failing(h)) {
+    if (!is_awaited_canary(c, h) || is_failing(h) || confirmation_finds_stuck(h, answer)) {
         return false;
     }
     return must_confirm(c, h) ? answer->state == SERVICE_BROKEN : answer->state != SERVICE_UNKNOWN;
@@ -434,9 +453,7 @@ static void take_unfit(
 {
     if (is_unfit_canary(c, h, answer)) {
         note_failing_service(c, h, answer);
-        canary_choice_skip(&c->choice, &h->candidate, CANDIDATE_FAILING);
-        move(c, h, TURN_WAITING);
-        report(c, h, RESULT_SKIPPED, *answer);
+        replace_canary(c, h, answer);
         return;
     }
     if (answer->is_unhealthy && !h->turn.call.has_baseline) {
@@ -502,10 +519,15 @@ void turn_end_unclaimed(struct coordinator *c, struct apply_host *h)
     end_open_turn(c, h, answer);
 }
 
-void coordinator_take_presence(struct apply_host *h, enum departure departure)
+void coordinator_take_presence(struct apply_host *h, enum departure departure, uint64_t now_ms)
 {
     if (h->turn.state == TURN_CALLED && h->turn.departure != DEPARTURE_STOPPED) {
         h->turn.departure = departure;
+    }
+    if (departure != DEPARTURE_PAUSED) {
+        h->turn.paused_ms = 0;
+    } else if (h->turn.paused_ms == 0) {
+        h->turn.paused_ms = now_ms;
     }
 }
 
@@ -751,9 +773,18 @@ static bool is_silent(const struct coordinator *c, const struct apply_host *h, u
     return h->turn.state == TURN_CALLED && now_ms >= c->claimed_ms + CLAIM_MS;
 }
 
+static bool is_at_work(const struct apply_host *h)
+{
+    return h->turn.state == TURN_WORKING || h->turn.state == TURN_RETURNING ||
+        h->turn.is_confirming;
+}
+
 bool coordinator_misses(const struct coordinator *c, const struct apply_host *h, uint64_t now_ms)
 {
-    if (c->stop != APPLY_GOES_ON || !must_confirm(c, h)) {
+    if (is_at_work(h)) {
+        return has_waited(h, WAIT_NAMED_MS, now_ms);
+    }
+    if (c->stop != APPLY_GOES_ON || !apply_host_changes(h)) {
         return false;
     }
     return is_silent(c, h, now_ms) && has_waited(h, CLAIM_MS, now_ms);
@@ -779,13 +810,19 @@ void turn_heed_deadline(struct coordinator *c, struct apply_host *h, uint64_t no
         ? "timed out waiting for its result. Its setup goes on, as decree why shows; allow more "
           "time with --wait-timeout"
         : "timed out waiting for its result; a command may hang";
+    const bool is_paused = h->turn.paused_ms != 0 && now_ms >= h->turn.paused_ms + PAUSE_MS;
 
-    if (!has_waited(h, h->turn.patience_ms, now_ms)) {
+    if (!is_at_work(h) || (!is_paused && !has_waited(h, h->turn.patience_ms, now_ms))) {
         return;
     }
     if (h->turn.state == TURN_RETURNING) {
         turn_leave(c, h);
-    } else if (h->turn.state == TURN_WORKING || h->turn.is_confirming) {
+    } else if (is_paused) {
+        struct call_answer answer = because("it is paused");
+
+        answer.state = SERVICE_PAUSED;
+        take_pause(c, h, &answer);
+    } else {
         end_open_turn(c, h, because(late));
     }
 }

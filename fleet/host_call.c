@@ -123,6 +123,7 @@ struct call_answer call_answer_parse(struct arena *a, struct bytes text)
         .state = service_state_find(field_text(a, json, "state")),
         .reason = reason_read(a, json, "note"),
         .is_unhealthy = field_flag(json, "unhealthy"),
+        .is_busy = field_flag(json, "busy"),
         .works_again = field_flag(json, "works_again"),
         .stays_down = field_flag(json, "stays_down"),
         .setups = field_texts(a, json, "setups"),
@@ -148,6 +149,7 @@ char *call_answer_format(const struct call_answer *answer)
     if (answer->result > CALL_PASSED) {
         field_set_text(json, "parting", parting_names[answer->parting]);
         field_set_flag(json, "unhealthy", answer->is_unhealthy);
+        field_set_flag(json, "busy", answer->is_busy);
         field_set_flag(json, "works_again", answer->works_again);
         field_set_flag(json, "stays_down", answer->stays_down);
         field_set_texts(json, "recovered", answer->recovered);

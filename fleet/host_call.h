@@ -115,6 +115,7 @@ struct call_answer {
     enum service_state state;
     struct reason reason;
     bool is_unhealthy; /* CALL_UNFIT: the service fails its baseline, and may recover */
+    bool is_busy;      /* CALL_UNFIT: an earlier change on the host has not ended in time */
     /* With a result beyond CALL_PASSED: the previous files are back, and have passed. */
     bool works_again;
     bool stays_down;     /* a service fails with its previous files too */

@@ -59,7 +59,7 @@ static bool can_be_witness(const struct host_record *record, const struct plan_h
     if (record->head.pin == PIN_OTHER_HOST) {
         return false;
     }
-    return asked == nullptr || !asked->is_awaited;
+    return asked == nullptr || !plan_host_is_absent(asked);
 }
 
 void host_roll_add(struct host_roll *roll, const struct roll_facts *f)

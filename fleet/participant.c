@@ -1,6 +1,8 @@
 /* Each step first asks whether the turn must end, and only then whether it can go on. */
 #include "participant.h"
 
+#include "plan_wait.h"
+
 enum {
     BORROW_MS = 30 * 1000, /* how long to wait for another change on this host to end */
     /* Most late failures come soon, so the pauses between two sweeps begin short, and double. */
@@ -113,6 +115,11 @@ static bool awaits_rest(const struct participant *p, const struct participant_fa
     return p->state == PARTICIPANT_BORROWING && !f->is_at_rest;
 }
 
+static uint64_t borrow_deadline_ms(const struct participant *p, const struct participant_facts *f)
+{
+    return p->began_ms + (f->call->is_revert ? WAIT_URGENT_MS : BORROW_MS);
+}
+
 /* Returns whether a stopping agent leaves the new files to its successor. All agents may stop
  * together, as in an upgrade, and must not restart all services at once. So of the hosts with a
  * pace, only the first batch rolls back. */
@@ -160,7 +167,8 @@ static bool must_return(struct participant *p, const struct participant_facts *f
     if (has_untested_put(f)) {
         return give_up(p, CALL_OUTDATED, "a put has come since the canary");
     }
-    if (awaits_rest(p, f) && f->now_ms - p->began_ms >= BORROW_MS) {
+    if (awaits_rest(p, f) && f->now_ms >= borrow_deadline_ms(p, f)) {
+        p->is_busy = true;
         return give_up(p, CALL_UNFIT, "it is busy with another change");
     }
     return false;
@@ -287,6 +295,26 @@ static enum participant_work go_on(struct participant *p, const struct participa
     }
 }
 
+static void note_times(struct participant *p, const struct participant_facts *f)
+{
+    const bool only_holds = p->result == CALL_PASSED && f->fate <= FATE_WRITTEN;
+
+    if (only_holds) {
+        p->unfinished_ms = 0;
+    } else if (p->unfinished_ms == 0) {
+        p->unfinished_ms = f->now_ms;
+    }
+    if (awaits_rest(p, f) && (f->is_draining || p->was_draining)) {
+        p->began_ms = f->now_ms;
+    }
+    p->was_draining = f->is_draining;
+}
+
+bool participant_is_overdue(const struct participant *p, uint64_t now_ms)
+{
+    return p->unfinished_ms != 0 && now_ms >= p->unfinished_ms + WAIT_NAMED_MS;
+}
+
 enum participant_work participant_step(struct participant *p, const struct participant_facts *f)
 {
     if (p->state == PARTICIPANT_IDLE) {
@@ -294,6 +322,7 @@ enum participant_work participant_step(struct participant *p, const struct parti
         return f->call != NULL ? move(p, PARTICIPANT_READING, PARTICIPANT_READ) : PARTICIPANT_WAIT;
     }
     decree_assert(f->call != NULL && f->now_ms >= p->began_ms);
+    note_times(p, f);
     if (p->state == PARTICIPANT_RETURNING) {
         return step_returning(p, f);
     }
@@ -324,16 +353,22 @@ enum participant_work participant_step(struct participant *p, const struct parti
     return go_on(p, f);
 }
 
+/* Returns the earlier of two times, of which 0 means never. */
+static uint64_t earlier_ms(uint64_t a_ms, uint64_t b_ms)
+{
+    return a_ms == 0 || b_ms == 0 ? a_ms + b_ms : MIN(a_ms, b_ms);
+}
+
 uint64_t participant_deadline_ms(const struct participant *p, const struct participant_facts *f)
 {
+    const bool becomes_overdue = p->unfinished_ms != 0 && !participant_is_overdue(p, f->now_ms);
+    const uint64_t overdue_ms = becomes_overdue ? p->unfinished_ms + WAIT_NAMED_MS : 0;
+
     if (p->state == PARTICIPANT_IDLE || p->state >= PARTICIPANT_COMMITTING) {
-        return 0;
+        return overdue_ms;
     }
     if (awaits_rest(p, f)) {
-        return p->began_ms + BORROW_MS;
+        return earlier_ms(borrow_deadline_ms(p, f), overdue_ms);
     }
-    if (p->back_at_ms == 0 || p->test_at_ms == 0) {
-        return p->back_at_ms + p->test_at_ms;
-    }
-    return MIN(p->back_at_ms, p->test_at_ms);
+    return earlier_ms(earlier_ms(p->back_at_ms, p->test_at_ms), overdue_ms);
 }

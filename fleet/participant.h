@@ -23,7 +23,8 @@
  *
  * - A put is newer than tested_revision in the call (CALL_OUTDATED).
  * - A service in `doubted` works again (CALL_RECOVERED).
- * - Its services are still busy with another change after 30 s (CALL_UNFIT).
+ * - Its services are still busy with another change after 30 s, or in a rollback after 10 s
+ *   (CALL_UNFIT). The drain of that change does not count.
  *
  * After a failure, a call-off, a pause or a stop of the agent, all services get their previous
  * files back at once. If the plan ends without a write, or the host loses the store, the host rolls
@@ -113,7 +114,8 @@ struct participant_facts {
     bool is_read; /* the host has read the proposal */
     /* The revision of the newest change of a shared key of the changed services. */
     int64_t put_revision;
-    bool is_at_rest; /* the borrowed services have no work of their own */
+    bool is_at_rest;  /* the borrowed services have no work of their own */
+    bool is_draining; /* some change on the host waits for its drain */
     enum changes_state changes;
     enum health_state health;
     bool has_recovered; /* a doubted service of the call has a passing baseline */
@@ -146,11 +148,14 @@ struct participant {
     int64_t round;
     enum call_parting parting;
     const char *cause; /* why the turn has ended, as a static text; NULL if a service has failed */
+    bool is_busy;      /* the turn has ended because another change has not */
+    bool was_draining; /* is_draining of the last step */
     bool is_answered;  /* the host has sent its final answer, with a result beyond CALL_PASSED */
 
-    uint64_t began_ms;   /* when the borrowing began; after the swap, when the swap began */
-    uint64_t install_ms; /* from the swap until the changed services had passed */
-    uint64_t test_at_ms; /* the end of the settling, or the next sweep; 0: none */
+    uint64_t began_ms;      /* when the borrowing began; after the swap, when the swap began */
+    uint64_t unfinished_ms; /* since when the turn has been at work; 0 while it only holds */
+    uint64_t install_ms;    /* from the swap until the changed services had passed */
+    uint64_t test_at_ms;    /* the end of the settling, or the next sweep; 0: none */
     uint64_t sweep_interval_ms;
     uint64_t back_at_ms; /* 0: no rollback is planned */
 };
@@ -160,6 +165,9 @@ struct participant {
 enum participant_work participant_step(struct participant *p, const struct participant_facts *f);
 /* Returns whether the host has the new files, and has yet to pass with them for the first time. */
 bool participant_awaits_pass(const struct participant *p);
+/* Returns whether the host has been installing or rolling back for 5 s, so that its services must
+ * not be reported as ok. A host that has passed, and waits for a running apply, is not overdue. */
+bool participant_is_overdue(const struct participant *p, uint64_t now_ms);
 /* Returns the time at which participant_step must run even without news, or 0 if there is none. */
 uint64_t participant_deadline_ms(const struct participant *p, const struct participant_facts *f);
 

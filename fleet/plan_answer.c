@@ -140,6 +140,7 @@ struct plan_answer plan_answer_parse(struct bytes text)
     struct plan_answer a = {.number = field_count(json, "plan"),
         .is_working = field_flag(json, "working"),
         .is_returning = field_flag(json, "returning"),
+        .drain_ms = field_count(json, "drain_ms"),
         .is_to_why = json_object_get(json, "diff_key") != NULL};
 
     a.output_key = field_bytes(&a.memory, json, "diff_key");
@@ -309,10 +310,13 @@ char *plan_answer_format(const struct plan_answer_writer *w, int64_t number)
     return json_take_text(json);
 }
 
-char *plan_answer_format_working(int64_t number, bool is_returning)
+char *plan_answer_format_working(int64_t number, bool is_returning, uint64_t drain_ms)
 {
-    return json_take_text(json_pack(
-        "{s:I, s:b, s:b}", "plan", (json_int_t)number, "working", 1, "returning", is_returning));
+    json_t *json = json_pack(
+        "{s:I, s:b, s:b}", "plan", (json_int_t)number, "working", 1, "returning", is_returning);
+
+    field_set_count(json, "drain_ms", (int64_t)drain_ms);
+    return json_take_text(json);
 }
 
 char *plan_answer_format_why(int64_t number, struct bytes output_key, const char *note)

@@ -132,7 +132,8 @@ struct plan_answer {
     struct plan_line *lines;
     size_t n_lines;
     bool is_working;   /* its checks still run, and the real answer follows */
-    bool is_returning; /* the checks wait for the rollback of an earlier apply */
+    bool is_returning; /* the checks wait for the end of its turn in an earlier apply */
+    int64_t drain_ms;  /* with is_working: how long the drain of an earlier change still lasts */
     struct host_health health;
     bool is_to_why;
     /* For `decree why`: the key below PLAN_DIFFS with the output. If it is empty, `note` says
@@ -168,7 +169,7 @@ struct plan_answer_writer {
  * cannot pass for complete. */
 void plan_answer_add(struct plan_answer_writer *w, const struct plan_line *line, const char *host);
 /* These return the text to store: for running checks, for a plan, and for `decree why`. */
-char *plan_answer_format_working(int64_t number, bool is_returning);
+char *plan_answer_format_working(int64_t number, bool is_returning, uint64_t drain_ms);
 char *plan_answer_format(const struct plan_answer_writer *w, int64_t number);
 char *plan_answer_format_why(int64_t number, struct bytes output_key, const char *note);
 

@@ -11,7 +11,7 @@ struct plan_host {
     char *name;
     struct plan_answer answer; /* without lines: the host would change nothing */
     bool is_awaited;
-    bool is_returning; /* it is awaited, and has said that it still rolls an earlier apply back */
+    bool is_returning; /* it is awaited, and has said that it is busy with an earlier apply */
     bool is_working;   /* it is awaited, and has said that its checks run */
 
     /* Only an apply sets these members. The groups and the record are borrowed. */

@@ -97,3 +97,16 @@ void proof_rules_fill(const struct proof_facts *f, struct arena *memory, struct 
         p->except.n = p->unfit.n = 0;
     }
 }
+
+void proof_rules_inherit(const struct version_proof *previous, struct texts services,
+    struct arena *memory, struct version_proof *p)
+{
+    struct unchanged_service *all = arena_calloc(memory, services.n + 1, sizeof(*all));
+
+    for (size_t i = 0; i < services.n; i++) {
+        all[i] = (struct unchanged_service){text_keep(memory, services.items[i]),
+            version_proof_changed_at(previous, services.items[i])};
+    }
+    p->unchanged = all;
+    p->n_unchanged = services.n;
+}

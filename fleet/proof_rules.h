@@ -25,5 +25,9 @@ struct proof_facts {
 /* Fills `services`, `settled`, `except`, `unfit` and `failed`, with texts in the arena. The caller
  * has set `plan` and is_revert. */
 void proof_rules_fill(const struct proof_facts *f, struct arena *memory, struct version_proof *p);
+/* Fills `unchanged` from the group's previous record, whose revision is 0 if there is none.
+ * `services` has the services that neither get a new definition nor read a written key. */
+void proof_rules_inherit(const struct version_proof *previous, struct texts services,
+    struct arena *memory, struct version_proof *p);
 
 #endif

@@ -16,7 +16,10 @@ struct site_host {
     /* The command does not wait for this host: it has not answered during the apply, or the version
      * does not touch its groups. */
     bool is_excused;
+    bool is_mute;      /* it has not answered during the apply, or has left it */
     bool is_unchanged; /* the plan has found nothing to do there */
+    bool is_redefined; /* the version adds, changes or removes a service of its groups */
+    bool has_passed;   /* it has tested the version before the write */
     /* If `failure` is not nullptr, the host has failed in `service` before the write, and keeps its
      * previous files. */
     const char *failure, *service;
@@ -30,6 +33,7 @@ struct site_host_facts {
     const struct plan_host *asked;
     const struct apply_host *entry;
     bool has_failed_live_version;
+    bool is_redefined;
     bool is_left_alone; /* a version is written, and does not touch the host's groups */
     bool has_plan;      /* the plan has concerned some host */
     bool is_strict;

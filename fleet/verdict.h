@@ -38,6 +38,7 @@ struct written_change {
     struct tree redefined;
     /* For a version of the site: all services count, and not only the changed services. */
     bool needs_all_services;
+    bool is_repeated; /* the site is unchanged, so `revision` is that of the live version */
     /* A rollback counts as arrived once a service has its files, even if the service still fails
      * its tests. */
     bool is_rollback;

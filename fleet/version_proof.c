@@ -11,10 +11,35 @@ int64_t version_proof_id(struct bytes key)
     return crc32c(0, key.data, key.len);
 }
 
+static struct unchanged_service *read_unchanged(struct arena *a, json_t *services)
+{
+    struct unchanged_service *all = arena_calloc(a, json_object_size(services) + 1, sizeof(*all));
+    const json_t *unused;
+    const char *name;
+    size_t n = 0;
+
+    json_object_foreach(services, name, unused)
+    {
+        all[n++] = (struct unchanged_service){text_keep(a, name), field_count(services, name)};
+    }
+    return all;
+}
+
+static json_t *unchanged_json(const struct version_proof *p)
+{
+    json_t *services = json_object();
+
+    for (size_t i = 0; i < p->n_unchanged; i++) {
+        field_set_count(services, p->unchanged[i].name, p->unchanged[i].changed_at);
+    }
+    return services;
+}
+
 struct version_proof version_proof_parse(struct arena *a, struct bytes text, int64_t mod_revision)
 {
     json_auto_t *json = json_of_text(text);
     const json_t *ids = json_object_get(json, "deleted");
+    json_t *unchanged = json_object_get(json, "changed_at");
     const bool is_forced = field_flag(json, "forced");
     int64_t *deleted = arena_calloc(a, json_array_size(ids) + 1, sizeof(*deleted));
 
@@ -38,7 +63,9 @@ struct version_proof version_proof_parse(struct arena *a, struct bytes text, int
         .n_hosts = field_count(json, "hosts"),
         .failed = field_texts(a, json, "failed"),
         .deleted = deleted,
-        .n_deleted = json_array_size(ids)};
+        .n_deleted = json_array_size(ids),
+        .unchanged = read_unchanged(a, unchanged),
+        .n_unchanged = json_object_size(unchanged)};
 }
 
 char *version_proof_format(const struct version_proof *p)
@@ -59,6 +86,9 @@ char *version_proof_format(const struct version_proof *p)
     field_set_texts(json, "failed", p->failed);
     field_set_count(json, "reverts_to", p->reverts_to);
     field_set_count(json, "reverts_until", p->reverts_until);
+    if (p->n_unchanged > 0) {
+        (void)json_object_set_new(json, "changed_at", unchanged_json(p));
+    }
     return json_take_text(json);
 }
 
@@ -73,6 +103,16 @@ bool version_proof_vouches(const struct version_proof *p, const char *service, c
         return false;
     }
     return p->is_forced || texts_have(p->services, service) || texts_have(p->settled, service);
+}
+
+int64_t version_proof_changed_at(const struct version_proof *p, const char *service)
+{
+    for (size_t i = 0; i < p->n_unchanged; i++) {
+        if (strcmp(p->unchanged[i].name, service) == 0) {
+            return MIN(p->unchanged[i].changed_at, p->revision);
+        }
+    }
+    return p->revision;
 }
 
 bool version_proof_covers(const struct version_proof *p, struct bytes key, int64_t mod_revision)

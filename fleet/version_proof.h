@@ -8,6 +8,13 @@
 
 #include "fleet_json.h"
 
+/* A service that this version leaves as it is, with the last version that has changed the service
+ * or its values. */
+struct unchanged_service {
+    const char *name;
+    int64_t changed_at; /* the revision of that version */
+};
+
 struct version_proof {
     int64_t revision; /* the revision of the version; the reader fills it */
     int64_t plan;     /* its canaries have seen all keys up to this revision; 0: there were none */
@@ -31,6 +38,8 @@ struct version_proof {
     struct texts failed;    /* these hosts have failed the version, and keep their previous files */
     const int64_t *deleted; /* the deleted keys of the version, by version_proof_id */
     size_t n_deleted;
+    const struct unchanged_service *unchanged;
+    size_t n_unchanged;
 };
 
 /* Returns the checksum by which `deleted` names a key. */
@@ -43,6 +52,9 @@ bool version_proof_names(const struct version_proof *p, const char *service, con
 /* Returns whether a late host may take this service as it is in the version, even if the host
  * has missed earlier versions. */
 bool version_proof_vouches(const struct version_proof *p, const char *service, const char *host);
+/* Returns the revision of the last version that has changed the service or its values. If the
+ * record does not know, this is the revision of its own version. */
+int64_t version_proof_changed_at(const struct version_proof *p, const char *service);
 /* Returns whether the canaries have seen the key at this mod_revision. Pass 0 for a deleted key. */
 bool version_proof_covers(const struct version_proof *p, struct bytes key, int64_t mod_revision);
 

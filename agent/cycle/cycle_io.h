@@ -67,6 +67,8 @@ struct cycle_facts {
      * of the current version. */
     const struct version_proof *proof; /* or NULL */
     int64_t defined_at;
+    /* The record of its group's last version, even if it does not name the service; or NULL. */
+    const struct version_proof *last_version;
     /* Not NULL if the host has missed a tested version, which it must take as a whole. Until
      * then only live keys reach the files, and any other change reports this finding. */
     const struct finding *awaits_version;

@@ -73,6 +73,9 @@ static void ask(struct round_step *s)
     wish->is_proven = wish->is_proven && (wish->is_first || !s->facts->proof->is_newcomer);
     wish->is_revert = wish->is_proven && s->facts->proof->is_revert;
     wish->defined_at = s->facts->defined_at;
+    wish->versioned_at = s->facts->last_version != NULL
+        ? version_proof_changed_at(s->facts->last_version, s->facts->service)
+        : 0;
     wish->insists = c->round.retries_refused || has_outdated_refusal(c);
     finding_set(&c->round.shrunk, SERVICE_SHRUNK, &s->event->reason);
     round_move(s, CYCLE_ASKING, WORK_NONE);

@@ -145,6 +145,18 @@ bool drain_ledger_waits(const struct drain_ledger *l, struct drain_claimant who,
     return false;
 }
 
+uint64_t drain_ledger_left_ms(const struct drain_ledger *l, uint64_t now_ms)
+{
+    uint64_t left_ms = 0;
+
+    for (size_t i = 0; i < l->n_claims; i++) {
+        const uint64_t end_ms = end_of_wait_ms(l, &l->claims[i]);
+
+        left_ms = MAX(left_ms, MIN(end_ms - MIN(end_ms, now_ms), l->claims[i].wait_ms));
+    }
+    return left_ms;
+}
+
 uint64_t drain_ledger_deadline_ms(const struct drain_ledger *l, uint64_t now_ms)
 {
     uint64_t next_ms = unknown_ms;

@@ -69,6 +69,8 @@ void drain_ledger_settle(struct drain_ledger *l, const char *name, struct drain_
 
 /* Whether the claim of this service, or of any service for NULL, has not had its time yet. */
 bool drain_ledger_waits(const struct drain_ledger *l, struct drain_claimant who, uint64_t now_ms);
+/* Returns how long the longest wait still lasts. A wait that has not begun counts in full. */
+uint64_t drain_ledger_left_ms(const struct drain_ledger *l, uint64_t now_ms);
 /* The next time at which an exit must leave, or a wait ends. 0: there is none. */
 uint64_t drain_ledger_deadline_ms(const struct drain_ledger *l, uint64_t now_ms);
 /* Why the service may still get requests; or NULL. */

@@ -223,6 +223,11 @@ bool drains_wait(const struct drains *d, struct drain_claimant who)
     return d != NULL && !d->is_stopping && drain_ledger_waits(&d->ledger, who, clock_boot_ms());
 }
 
+uint64_t drains_left_ms(const struct drains *d)
+{
+    return d != NULL && !d->is_stopping ? drain_ledger_left_ms(&d->ledger, clock_boot_ms()) : 0;
+}
+
 void drains_end(struct drains *d, struct drain_claimant who)
 {
     if (d != NULL && drain_ledger_find(&d->ledger, who) != NULL) {

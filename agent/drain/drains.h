@@ -37,6 +37,8 @@ void drains_claim(struct drains *d, const struct drain_wish *wish);
 /* These two are as in drain_ledger.h. */
 bool drains_wait(const struct drains *d, struct drain_claimant who);
 void drains_end(struct drains *d, struct drain_claimant who);
+/* Returns how long the longest drain of this host still lasts, or 0. */
+uint64_t drains_left_ms(const struct drains *d);
 /* Why the service has a claim, and may still get requests; or NULL. */
 const char *drains_why_skipped(const struct drains *d, struct drain_claimant who);
 /* The agent is about to end, and has no time for further drains. */

@@ -369,3 +369,8 @@ void monitor_take_crash(struct monitor *m, const struct monitor_facts *f, const 
     monitor_doubt(m, f);
     monitor_review(m, f);
 }
+
+bool monitor_was_well(const struct monitor *m)
+{
+    return m->watch.signs[SIGN_VERIFY].baseline == BASELINE_PASSES && !monitor_was_broken(m);
+}

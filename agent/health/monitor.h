@@ -105,5 +105,7 @@ void monitor_unwatch(struct monitor *m);
 enum health_state monitor_state(const struct monitor *m, const struct monitor_facts *f);
 /* The service failed already when the watch began. */
 bool monitor_was_broken(const struct monitor *m);
+/* Returns whether its verify was found to pass when the watch began, and no other sign failed. */
+bool monitor_was_well(const struct monitor *m);
 
 #endif

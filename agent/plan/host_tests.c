@@ -7,7 +7,6 @@
 enum {
     RUNNING_MAX = 16, /* a host may have a thousand services */
     CONNECT_MS = 2000,
-    STORE_TIMEOUT_MS = 10 * 1000,
 };
 
 struct host_tests {
@@ -34,7 +33,7 @@ static struct monitor_facts connection_facts(const struct host_tests *t)
     return (struct monitor_facts){.now_ms = clock_boot_ms(),
         .service = "",
         .has_sign[SIGN_VERIFY] = store_address(t) != NULL,
-        .timeout_ms = STORE_TIMEOUT_MS};
+        .timeout_ms = baseline_connection_timeout_ms(t->env.call)};
 }
 
 static void on_probe(void *data, enum catalog_status status, const char *output)
@@ -270,10 +269,8 @@ struct texts host_tests_recovered(const struct host_tests *t, struct arena *a)
     struct texts names = {0};
 
     service_set_for_each (e, t->env.set) {
-        const struct monitor *m = runner_monitor(e->runner);
-        const bool is_tested = m->watch.signs[SIGN_VERIFY].baseline == BASELINE_PASSES;
-
-        if (texts_have(t->env.call->doubted, e->name) && is_tested && !monitor_was_broken(m)) {
+        if (texts_have(t->env.call->doubted, e->name) &&
+            monitor_was_well(runner_monitor(e->runner))) {
             texts_add(a, &names, e->name);
         }
     }

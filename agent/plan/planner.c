@@ -499,7 +499,8 @@ static void on_progress_timer(uv_timer_t *timer)
 {
     struct planner *p = timer->data;
     const char *host = reporter_held_name(p->env.reporter);
-    _cleanup_free_ char *text = plan_answer_format_working(p->number, p->round.state == PLANNER_WAITING);
+    _cleanup_free_ char *text = plan_answer_format_working(p->number, p->round.state == PLANNER_WAITING,
+        drains_left_ms(p->env.set->runners.drains));
 
     if (host != NULL && p->round.state != PLANNER_ANSWERING && !answer_is_under_way(&p->sender)) {
         answer_send(&p->sender, (struct answer){.host = host, .text = text});

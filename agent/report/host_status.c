@@ -125,7 +125,10 @@ static void mark_ahead(const struct feed *f, struct service_line *line)
 
 static void mark_held(const struct service_entry *e, struct service_line *line)
 {
-    if (runner_has_waiting_put(e->runner)) {
+    if (e->set->has_overdue_turn) {
+        line->state = SERVICE_RELOADING;
+        line->reason = (struct reason){.cause = "this host has not finished its turn in an apply"};
+    } else if (runner_has_waiting_put(e->runner)) {
         line->state = SERVICE_QUEUED;
         line->reason = (struct reason){.cause = "this host is testing the version of a running "
                                                 "apply, and takes the change after it"};

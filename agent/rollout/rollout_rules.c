@@ -90,7 +90,7 @@ static bool is_behind(const struct rollout_view *v, const struct rollout_host *h
     bool has_failed = revision <= h->failed_revision &&
         (h->has_refused || h->verdict_ms < ROLLOUT_RELOAD_AGAIN_MS);
 
-    return revision > 0 && !has_failed &&
+    return revision > 0 && revision >= h->wish.versioned_at && !has_failed &&
         (h->wish.is_first ? revision >= files
                           : revision > files &&
                     (h->kept == NULL || !rollout_proofs_have(&v->record.stamps, h->kept->stamp)));

@@ -9,6 +9,7 @@
  *   5. A broken host is no canary. It takes an uncovered change only if no sound host wants it.
  *
  * A version of the site has had its canaries before the write, and is covered until a host refuses.
+ * It does not advance the record, so no host takes accepted values that are older than the version.
  *
  * A host that refuses keeps its slot while it is sound, and so is the canary of the correction.
  * rollout_verdicts.c changes the record, and rollout_rules.c answers the wish.
@@ -75,6 +76,7 @@ struct rollout_wish {
     bool is_proven;         /* by the canaries of its version */
     bool is_revert;         /* of a proven version: failing hosts go at once */
     int64_t defined_at;     /* from the store: an earlier proof of new templates has ended; or 0 */
+    int64_t versioned_at;   /* the last version that has changed the service or its values; or 0 */
     bool insists;           /* a refusal of this host shall be tried again */
 };
 

@@ -39,6 +39,7 @@ static struct cycle_facts facts_by_store(const struct runner *r)
     f.has_kept_templates = r->kept != NULL;
     f.is_redefined = r->next != NULL;
     f.proof = host_site_proof(site, r->s, env->host);
+    f.last_version = host_site_group_proof(site, r->s->group);
     f.defined_at = r->s->group != NULL ? site->written_revision : 0;
     f.awaits_version = awaited_version(r);
     if (r->cycle.values.wish.is_revert) {

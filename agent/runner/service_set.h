@@ -72,6 +72,7 @@ struct service_set {
     int preview_outcome;        /* the worst result of all previews */
 
     struct service_set_listener listener;
+    bool has_overdue_turn; /* agent/turn sets it; see participant_is_overdue */
     struct setups setups;
     struct job_mask job_mask;
     struct crash_watch *crashes; /* or NULL */

@@ -228,6 +228,7 @@ static void answer(struct turn_shell *t)
         .reason.cause = m->cause,
         .setups = {(char *const *)begun->items, t->now.is_read ? begun->n : 0},
         .recovered = t->now.recovered,
+        .is_busy = m->is_busy,
         .works_again = works_again(t),
         .stays_down = t->failure.has_aftermath};
 
@@ -403,6 +404,7 @@ static struct participant_facts facts_of(struct turn_shell *t)
         .is_read = t->now.is_read,
         .put_revision = t->now.put_revision,
         .is_at_rest = t->now.tests != NULL,
+        .is_draining = drains_left_ms(t->env.set->runners.drains) > 0,
         .changes = changes,
         .health = host_tests_step(t->now.tests),
         .has_recovered = t->now.recovered.n > 0,
@@ -474,6 +476,17 @@ static void look_for_turn(struct turn_shell *t)
     }
 }
 
+static void show_overdue(const struct turn_shell *t, uint64_t now_ms)
+{
+    struct service_set *set = t->env.set;
+    const bool is_overdue = participant_is_overdue(&t->machine, now_ms);
+
+    if (set->has_overdue_turn != is_overdue) {
+        set->has_overdue_turn = is_overdue;
+        set->on_status(set->data, true);
+    }
+}
+
 static void step(uv_timer_t *timer)
 {
     struct turn_shell *t = timer->data;
@@ -489,6 +502,7 @@ static void step(uv_timer_t *timer)
         t->env.set->runners.turn_drain = t->now.call->drain;
         f = facts_of(t);
         what = participant_step(&t->machine, &f);
+        show_overdue(t, f.now_ms);
         if (what == PARTICIPANT_WAIT) {
             wake_at(t, participant_deadline_ms(&t->machine, &f));
             return;

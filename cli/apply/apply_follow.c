@@ -46,7 +46,24 @@ static bool is_held_by_any_host(const struct apply *a)
     return false;
 }
 
-static struct site_host describe_host(struct apply *a, const char *name, struct texts groups)
+/* Returns the groups in which the version adds, changes or removes a service. */
+static struct texts list_redefined_groups(struct apply *a)
+{
+    struct texts names = {0};
+
+    for (size_t i = 0; i < a->touched.n; i++) {
+        const char *name = a->touched.items[i];
+        const struct site_group *g = site_find_group(&a->change.site, name);
+
+        if (g == NULL || changeset_redefined(&a->change, g, &a->memory).n > 0) {
+            texts_add(&a->memory, &names, name);
+        }
+    }
+    return names;
+}
+
+static struct site_host describe_host(
+    struct apply *a, const char *name, struct texts groups, struct texts redefined_groups)
 {
     const struct apply_host *called = apply_host_named(a, name);
     const bool has_failed = called != NULL && called->turn.state == TURN_FAILED;
@@ -57,6 +74,7 @@ static struct site_host describe_host(struct apply *a, const char *name, struct 
         .asked = plan_answers_find(&a->answers, name),
         .entry = called,
         .has_failed_live_version = texts_have(a->store.reach.failed, name),
+        .is_redefined = texts_meet(groups, redefined_groups),
         .is_left_alone = a->result.is_written && !is_concerned,
         .has_plan = a->answers.n > 0,
         .is_strict = a->options.is_strict};
@@ -73,11 +91,12 @@ static struct site_host describe_host(struct apply *a, const char *name, struct 
 
 static struct site_host *list_hosts(struct apply *a, size_t *ret_n)
 {
+    const struct texts redefined_groups = list_redefined_groups(a);
     struct site_host *hosts = NULL;
 
     snapshot_for_each_host (h, &a->store) {
         if (is_in_site(a, h->groups)) {
-            LIST_ADD(hosts, *ret_n) = describe_host(a, h->host, h->groups);
+            LIST_ADD(hosts, *ret_n) = describe_host(a, h->host, h->groups, redefined_groups);
         }
     }
     return hosts;
@@ -135,7 +154,7 @@ static void describe_change(const struct apply *a, struct arrival *arrival)
     const bool is_written = a->result.is_written;
 
     arrival->change.revision = a->result.revision;
-    arrival->change.needs_all_services = !is_written;
+    arrival->change.needs_all_services = arrival->change.is_repeated = !is_written;
     arrival->change.is_rollback = a->policy.is_lenient && !a->options.is_strict;
     list_retried(a, &arrival->change.redefined);
     list_redefined(a, &arrival->change.redefined);

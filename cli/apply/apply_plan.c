@@ -169,6 +169,7 @@ int apply_plan(struct apply *a, struct strbuf *ret_diffs)
         .bundles = &a->proposal.bundles,
         .wait_ms = MIN(o->timeout_ms, (uint64_t)PLAN_WAIT_MS),
         .is_urgent = a->policy.is_lenient && !o->is_strict,
+        .heeds_departures = true,
         .silence_ms = apply_needs_answers(a) ? apply_silence_ms(a) : 0,
         .began_ms = a->record.time_ms,
         .shows_private = o->shows_secrets,
@@ -186,7 +187,7 @@ int apply_plan(struct apply *a, struct strbuf *ret_diffs)
         }
         request.reader_group = groups.n > 0 ? groups.items[0] : NULL;
     }
-    if (a->answers.n_awaited == 0 || apply_would_leak(a)) {
+    if (plan_answers_count_awaited(&a->answers) == 0 || apply_would_leak(a)) {
         return 0;
     }
     if (a->lock_error.code != 0) {

@@ -34,6 +34,35 @@ static struct proof_facts facts_of(
     return f;
 }
 
+static struct version_proof read_previous_proof(
+    const struct apply *a, const char *group, struct arena *memory)
+{
+    _cleanup_free_ char *key = xasprintf(SITE_GROUPS "%s" SITE_PROOF, group);
+    const struct tree_entry *stored = tree_find(&a->store.group_values, bytes_str(key));
+    const int64_t changed_at = snapshot_group(&a->store, group)->changed_at;
+
+    if (stored == NULL || stored->revision != changed_at) {
+        return (struct version_proof){.revision = changed_at};
+    }
+    return version_proof_parse(memory, stored->value, stored->revision);
+}
+
+static struct texts list_unchanged(
+    const struct apply *a, const struct proof_facts *f, struct arena *memory)
+{
+    const struct texts changed = changeset_changed_services(&a->change, memory);
+    struct texts names = {0};
+
+    for (size_t i = 0; i < f->services.n && !texts_have(changed, "*"); i++) {
+        _cleanup_free_ char *name = xasprintf("%s/%s", f->group, f->services.items[i]);
+
+        if (!texts_have(changed, name)) {
+            texts_add(memory, &names, f->services.items[i]);
+        }
+    }
+    return names;
+}
+
 char *apply_proof(const struct apply *a, const struct site_group *g)
 {
     _cleanup_arena_ struct arena memory = {0};
@@ -46,8 +75,10 @@ char *apply_proof(const struct apply *a, const struct site_group *g)
         .repairs = a->options.repairs,
         .n_hosts = count_hosts(a, g->name)};
     const struct proof_facts facts = facts_of(a, g, &memory);
+    const struct version_proof previous = read_previous_proof(a, g->name, &memory);
 
     proof_rules_fill(&facts, &memory, &p);
+    proof_rules_inherit(&previous, list_unchanged(a, &facts, &memory), &memory, &p);
     for (size_t i = 0; i < a->store.versions.n && p.is_forced; i++) {
         _cleanup_free_ char *revision = xasprintf("%" PRId64, a->store.versions.all[i].revision);
 

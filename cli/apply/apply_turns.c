@@ -23,8 +23,7 @@ enum {
     INCIDENT_LOOK_SHARE = 10,
     /* After this time, the output names the hosts that owe a confirmation. */
     OVERDUE_MS = 30 * 1000,
-    PRESENCE_MS = 1000, /* the time between two checks for departed hosts */
-    SILENT_MS = 5000,   /* after this time, the output names a host that has not claimed its call */
+    PRESENCE_MS = 1000, /* the least time between two checks for departed hosts */
     HOSTS_PER_COLLECT_MS = 500,
     /* A result is printed at most this much later, so that equal results can share a line. */
     SHOW_MS = 3000,
@@ -41,7 +40,7 @@ struct shell {
     uint64_t named_bake_ms; /* when the last announced bake began */
     uint64_t look_ms;       /* when to check for a freeze or a put again */
     int64_t named_round;    /* the last round whose overdue hosts the output has named */
-    /* For the hosts called up to this time, the output has named the slow units. */
+    /* For the hosts called up to this time, the output has named the slow hosts. */
     uint64_t named_call_ms;
     uint64_t presence_ms; /* when to check for departed hosts again */
     /* Among the hosts called up to this time, the output has named the silent hosts. */
@@ -277,28 +276,50 @@ static char *list_unit_work(const struct apply *a, const char *host)
     return json_array_size(names) > 0 ? names_brief(names) : NULL;
 }
 
-/* Tells the user which units a slow host is waiting for. It names only one host of a batch. */
-static void name_slow_units(struct shell *s)
+static void say_what_host_does(struct apply *a, const struct apply_host *h, const char *names)
 {
-    enum { SLOW_MS = 10 * 1000 };
-    const uint64_t now_ms = clock_boot_ms();
+    _cleanup_free_ char *work = list_unit_work(a, h->candidate.host);
+
+    if (h->turn.state == TURN_RETURNING) {
+        apply_say(a, "waiting  %s: the rollback still runs\n", names);
+    } else if (h->turn.has_passed || !apply_host_changes(h)) {
+        apply_say(a, "waiting  %s: the tests still run\n", names);
+    } else if (work == NULL) {
+        apply_say(a, "waiting  %s: the turn still runs\n", names);
+    } else if (h->runs_setup) {
+        apply_say(a, "waiting  %s has to run its setup, and to %s; see decree why\n",
+            h->candidate.host, work);
+    } else {
+        apply_say(a, "waiting  %s has to %s; systemctl list-jobs there shows what still runs\n",
+            h->candidate.host, work);
+    }
+}
+
+/* Names the hosts that have been at work for long, once for each call. */
+static void name_slow_hosts(struct shell *s)
+{
+    const uint64_t now_ms = clock_boot_ms(), named_ms = s->named_call_ms;
+    json_auto_t *names = json_array();
+    _cleanup_free_ char *text = NULL;
+    const struct apply_host *first = NULL;
 
     host_table_for_each (h, s->a->turns.all) {
-        const bool is_slow = h->turn.state == TURN_WORKING && now_ms >= h->turn.called_ms + SLOW_MS;
-        const bool is_news = !h->turn.has_passed && h->turn.called_ms > s->named_call_ms;
-        _cleanup_free_ char *work =
-            is_slow && is_news ? list_unit_work(s->a, h->candidate.host) : NULL;
+        const bool is_at_work = is_awaited(h) && h->turn.state != TURN_CALLED;
+        const bool is_slow = !h->turn.needs_call && now_ms >= h->turn.called_ms + WAIT_NAMED_MS;
 
-        if (work != NULL) {
-            s->named_call_ms = now_ms;
-            progress_clear(&s->a->progress);
-            apply_say(s->a,
-                h->runs_setup
-                    ? "waiting  %s has to run its setup, and to %s; see decree why\n"
-                    : "waiting  %s has to %s; systemctl list-jobs there shows what still runs\n",
-                h->candidate.host, work);
+        if (is_at_work && is_slow && h->turn.called_ms > named_ms) {
+            first = first != NULL ? first : h;
+            s->named_call_ms = MAX(s->named_call_ms, h->turn.called_ms);
+            json_array_append_new(names, text_json(h->candidate.host));
         }
     }
+    if (first == NULL) {
+        return;
+    }
+    text = names_brief(names);
+    show_rows(s);
+    progress_clear(&s->a->progress);
+    say_what_host_does(s->a, first, text);
 }
 
 /* ---- input ---- */
@@ -396,7 +417,7 @@ static int take_news(struct shell *s)
         show_progress(a);
     }
     name_overdue_hosts(s);
-    name_slow_units(s);
+    name_slow_hosts(s);
     apply_publish_progress(a);
     r = collect_answers(s, deadline_ms);
     if (s->gate.pid != 0) {
@@ -450,13 +471,22 @@ static void plan_next_look(struct shell *s, uint64_t began_ms)
 
 static void name_silent_hosts(struct shell *s, const struct presence *hosts, size_t n)
 {
-    const uint64_t called_ms = apply_host_named(s->a, hosts[0].host)->turn.called_ms;
+    json_auto_t *names = json_array();
+    const uint64_t now_ms = clock_boot_ms(), named_ms = s->named_silence_ms;
 
-    if (called_ms > s->named_silence_ms && clock_boot_ms() >= called_ms + SILENT_MS) {
-        s->named_silence_ms = called_ms;
+    for (size_t i = 0; i < n; i++) {
+        const struct host_turn *turn = &apply_host_named(s->a, hosts[i].host)->turn;
+        const bool is_silent = turn->state == TURN_CALLED && hosts[i].departure == DEPARTURE_NONE;
+
+        if (is_silent && turn->called_ms > named_ms && now_ms >= turn->called_ms + WAIT_NAMED_MS) {
+            s->named_silence_ms = MAX(s->named_silence_ms, turn->called_ms);
+            json_array_append_new(names, text_json(hosts[i].host));
+        }
+    }
+    if (json_array_size(names) > 0) {
         show_rows(s);
         progress_clear(&s->a->progress);
-        presence_name_awaited(hosts, n);
+        presence_name_awaited(names, AWAITED_ANSWER);
     }
 }
 
@@ -478,12 +508,13 @@ static int look_for_departures(struct shell *s, uint64_t now_ms)
         return 0;
     }
     r = presence_read(a->cli->rpc, hosts, n, &a->error);
-    s->presence_ms = clock_boot_ms() + PRESENCE_MS;
+    s->presence_ms =
+        now_ms + MAX((clock_boot_ms() - now_ms) * INCIDENT_LOOK_SHARE, (uint64_t)PRESENCE_MS);
     if (r != 0) {
         return r;
     }
     for (size_t i = 0; i < n; i++) {
-        coordinator_take_presence(apply_host_named(a, hosts[i].host), hosts[i].departure);
+        coordinator_take_presence(apply_host_named(a, hosts[i].host), hosts[i].departure, now_ms);
     }
     name_silent_hosts(s, hosts, n);
     return 0;

@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <inttypes.h>
 
+#include "clock.h"
 #include "drift_rows.h"
 #include "hint.h"
 #include "overview.h"
@@ -25,11 +26,14 @@ struct plan_host *plan_answers_find(const struct plan_answers *a, const char *na
     return name_set_find(&a->names, name, &position) ? &a->hosts[position] : NULL;
 }
 
-static void set_awaited(struct plan_answers *a, struct plan_host *h, bool is_awaited)
+size_t plan_answers_count_awaited(const struct plan_answers *a)
 {
-    a->n_awaited += (size_t)is_awaited - (size_t)h->is_awaited;
-    h->is_awaited = is_awaited;
-    h->is_working = h->is_returning = false;
+    size_t n = 0;
+
+    plan_hosts_for_each (h, plan_answers_hosts(a)) {
+        n += h->is_awaited;
+    }
+    return n;
 }
 
 static void set_result(
@@ -45,7 +49,7 @@ static void set_result(
     plan_answer_deinit(&h->answer);
     LIST_ADD(h->answer.lines, h->answer.n_lines) = plan_line_of_host(
         result, (const char *)arena_copy(&h->answer.memory, bytes_str(note)).data);
-    set_awaited(a, h, false);
+    h->is_awaited = h->is_working = h->is_returning = false;
 }
 
 static void await_host(struct plan_answers *a, const struct host_record *host, const char *advice)
@@ -55,7 +59,7 @@ static void await_host(struct plan_answers *a, const struct host_record *host, c
                                              : "read the log of its agent";
     }
     set_result(a, host->head.name, PLAN_NO_ANSWER, advice);
-    set_awaited(a, plan_answers_find(a, host->head.name), true);
+    plan_answers_find(a, host->head.name)->is_awaited = true;
 }
 
 static void set_silent(struct plan_answers *a, const char *name, const struct host_record *record)
@@ -179,8 +183,8 @@ void plan_answers_deinit(struct plan_answers *a)
 
 /* ---- their answers ---- */
 
-const struct plan_host *plan_answers_take(
-    struct plan_answers *a, const char *name, int64_t number, struct bytes text)
+const struct plan_host *plan_answers_take(struct plan_answers *a, struct plan_wait *wait,
+    const char *name, int64_t number, struct bytes text)
 {
     struct plan_host *h = plan_answers_find(a, name);
     struct plan_answer answer = plan_answer_parse(text);
@@ -189,15 +193,7 @@ const struct plan_host *plan_answers_take(
         plan_answer_deinit(&answer);
         return NULL;
     }
-    if (answer.is_working) {
-        h->is_returning = answer.is_returning;
-        plan_answer_deinit(&answer);
-        h->is_working = true;
-        return h;
-    }
-    plan_answer_deinit(&h->answer);
-    h->answer = answer;
-    set_awaited(a, h, false);
+    plan_wait_take(wait, h, answer, clock_boot_ms());
     return h;
 }
 

@@ -4,14 +4,14 @@
 
 #include "fleet.h"
 #include "name_set.h"
-#include "plan_host.h"
+#include "plan_wait.h"
 #include "table.h"
 #include "tree.h"
 
 /* All owned. */
 struct plan_answers {
     struct plan_host *hosts;
-    size_t n, n_awaited;
+    size_t n;
     struct name_set names; /* each name has the position of its host in `hosts` */
     /* If has_scopes is set, the plan asks only the services with keys in these scopes.
      * Otherwise it asks all services, and the set is empty. */
@@ -25,6 +25,7 @@ static inline struct plan_hosts plan_answers_hosts(const struct plan_answers *a)
     return (struct plan_hosts){a->hosts, a->n};
 }
 
+size_t plan_answers_count_awaited(const struct plan_answers *a);
 /* Finds the readers of the proposed keys, and drops the parsed lines of the records. advice: for
  * a host that does not answer; or NULL. */
 struct plan_answers plan_answers_expect(
@@ -39,9 +40,9 @@ void plan_answers_deinit(struct plan_answers *a);
 struct plan_host *plan_answers_find(const struct plan_answers *a, const char *name);
 /* Takes any text that a host has written. Returns the host if this is its first answer to the plan
  * with this number, or says that it is working; else NULL. */
-const struct plan_host *plan_answers_take(
-    struct plan_answers *a, const char *name, int64_t number, struct bytes text);
-/* An awaited host has been paused, or its sign of life has ended. */
+const struct plan_host *plan_answers_take(struct plan_answers *a, struct plan_wait *wait,
+    const char *name, int64_t number, struct bytes text);
+/* Gives a host the line which says that it has been paused, or that its sign of life has ended. */
 void plan_answers_take_departure(struct plan_answers *a, const char *name, bool is_paused);
 /* The hosts that are still working count as refusing. */
 void plan_answers_refuse_working(struct plan_answers *a);

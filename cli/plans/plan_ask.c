@@ -12,12 +12,7 @@
 enum {
     TICK_MS = 250,
     OUTAGES_MAX = 3, /* so often a lost link prolongs the wait */
-    MUTE_MS = 3 * PLAN_PROGRESS_MS,
-    FAILOVER_MS = 15 * 1000, /* an agent needs up to 10 s to leave a stalled member */
-    PRESENCE_MS = 2000, /* without news for so long, it looks whether the needed hosts have left */
-    URGENT_MS = 10 * 1000,
-    RETURNING_MS = 10 * 60 * 1000,
-    WORKING_MS = 60 * 60 * 1000, /* a stolen host could say for ever that it is working */
+    PRESENCE_MS = 2000, /* without news for so long, it looks whether the awaited hosts have left */
 };
 
 struct asking {
@@ -26,14 +21,11 @@ struct asking {
     struct plan_answers *answers;
     struct strbuf *diffs;
     struct seal_keys keys;
-    size_t n_asked;
-    uint64_t began_ms, heard_ms; /* of the last news */
+    struct plan_wait wait;
     unsigned n_outages;
-    uint64_t read_ms;           /* all answers until then are taken */
-    uint64_t returning_ms;      /* when a host was last rolling back */
-    size_t n_needed, n_working; /* of the awaited hosts */
-    uint64_t looked_ms;         /* for their presence */
-    bool has_named_silent;
+    uint64_t read_ms;   /* all answers until then are taken */
+    uint64_t looked_ms; /* for the presence of the awaited hosts */
+    bool has_named_hosts;
 };
 
 /* The host names the key, and must not make this user read any other key. */
@@ -79,22 +71,13 @@ static int read_diff(struct asking *a, const struct plan_line *line, struct err 
 static int take_event(struct asking *a, const json_t *kv, struct err *reterr)
 {
     _cleanup_free_ char *host = open_plan_host_of(kv), *memory = NULL;
-    const struct plan_host *before = plan_answers_find(a->answers, host);
-    const bool was_working = before != NULL && before->is_working;
-    const struct plan_host *h =
-        plan_answers_take(a->answers, host, a->plan->number, v3_bytes(kv, "value", &memory));
+    const struct plan_host *h = plan_answers_take(
+        a->answers, &a->wait, host, a->plan->number, v3_bytes(kv, "value", &memory));
     int r = 0;
 
     a->plan->seen = v3_int(kv, "mod_revision");
     if (h == NULL) {
         return 0;
-    }
-    a->heard_ms = clock_boot_ms();
-    a->n_needed -= h->is_needed && !h->is_awaited;
-    a->n_working += h->is_awaited;
-    a->n_working -= was_working;
-    if (h->is_returning) {
-        a->returning_ms = MIN(a->heard_ms, a->began_ms + RETURNING_MS);
     }
     if (!h->is_awaited && a->q->question.diff_host != NULL &&
         strcmp(host, a->q->question.diff_host) == 0) {
@@ -103,30 +86,6 @@ static int take_event(struct asking *a, const json_t *kv, struct err *reterr)
         }
     }
     return r;
-}
-
-/* If most hosts are mute, the cause is rather a busy member, or the way to another member. */
-static uint64_t patience_ms(const struct asking *a)
-{
-    if (a->n_working > 0 && !a->q->is_urgent) {
-        return 3 * PLAN_PATIENT_PROGRESS_MS;
-    }
-    return a->answers->n_awaited > a->n_asked / 2 ? FAILOVER_MS : MUTE_MS;
-}
-
-static uint64_t deadline_ms(const struct asking *a)
-{
-    const struct plan_request *q = a->q;
-    const uint64_t needed_ms = a->n_needed > 0 ? MAX(q->silence_ms, (uint64_t)FAILOVER_MS) : 0;
-    const uint64_t mute_ms = MAX(a->heard_ms + patience_ms(a), a->began_ms + needed_ms);
-
-    if (!q->question.wants_progress) {
-        return a->began_ms + q->wait_ms;
-    }
-    if (q->is_urgent) { /* its restarts must not overlap those of a rollback */
-        return MIN(mute_ms, MAX(a->began_ms, a->returning_ms) + URGENT_MS);
-    }
-    return MIN(mute_ms, a->began_ms + WORKING_MS);
 }
 
 static int take_events(struct asking *a, uint64_t until_ms, struct err *reterr)
@@ -151,48 +110,50 @@ static int catch_up(struct asking *a, struct err *reterr)
         r = take_events(a, clock_boot_ms() + TICK_MS, reterr);
     }
     if (was_cut_off && a->n_outages++ < OUTAGES_MAX) {
-        a->heard_ms = clock_boot_ms(); /* the hosts may have lost the store too */
+        a->wait.heard_ms = clock_boot_ms(); /* the hosts may have lost the store too */
     }
     a->read_ms = began_ms;
     return r;
 }
 
+/* Returns whether it is time to find out if the awaited hosts have left or are paused. A host that
+ * keeps saying that it works may have been paused too. */
 static bool must_look_for_departures(const struct asking *a, uint64_t now_ms)
 {
-    if (a->q->silence_ms == 0 || a->n_needed == 0) {
+    const bool is_long = now_ms >= a->wait.began_ms + WAIT_NAMED_MS;
+    const bool is_quiet = now_ms >= a->wait.heard_ms + PRESENCE_MS;
+
+    if (!a->q->heeds_departures || now_ms < a->looked_ms + PRESENCE_MS) {
         return false;
     }
-    return now_ms >= MAX(a->heard_ms, a->looked_ms) + PRESENCE_MS;
+    return is_long || is_quiet;
 }
 
 static void take_departure(struct asking *a, const struct presence *p)
 {
-    struct plan_host *h = plan_answers_find(a->answers, p->host);
     const bool is_paused = p->departure == DEPARTURE_PAUSED;
 
-    a->n_needed--;
-    a->n_working -= h->is_working;
-    h->is_needed = !is_paused || p->paused_ms > a->q->began_ms;
+    plan_wait_drop(&a->wait, plan_answers_find(a->answers, p->host),
+        is_paused && p->paused_ms <= a->q->began_ms);
     plan_answers_take_departure(a->answers, p->host, is_paused);
 }
 
-static bool is_any_silent(const struct asking *a)
+static void name_awaited_hosts(struct asking *a)
 {
-    return a->n_needed > a->n_working && clock_boot_ms() >= a->began_ms + MUTE_MS;
-}
+    json_auto_t *silent = json_array(), *busy = json_array(), *checking = json_array();
 
-static void name_silent_hosts(struct asking *a, struct presence *hosts, size_t n)
-{
-    size_t n_silent = 0;
-
-    for (size_t i = 0; i < n; i++) {
-        if (!plan_answers_find(a->answers, hosts[i].host)->is_working) {
-            hosts[n_silent++] = hosts[i];
+    plan_hosts_for_each (h, plan_answers_hosts(a->answers)) {
+        if (h->is_returning) {
+            json_array_append_new(busy, text_json(h->name));
+        } else if (h->is_awaited) {
+            json_array_append_new(h->is_working ? checking : silent, text_json(h->name));
         }
     }
-    a->has_named_silent = true;
+    a->has_named_hosts = true;
     progress_clear(a->q->progress);
-    presence_name_awaited(hosts, n_silent);
+    presence_name_awaited(silent, AWAITED_ANSWER);
+    presence_name_awaited(busy, AWAITED_EARLIER_CHANGE);
+    presence_name_awaited(checking, AWAITED_CHECKS);
 }
 
 static int look_for_departures(struct asking *a, struct err *reterr)
@@ -201,9 +162,8 @@ static int look_for_departures(struct asking *a, struct err *reterr)
     size_t n = 0;
     int r;
 
-    for (const struct plan_host *h = a->answers->hosts; h < a->answers->hosts + a->answers->n;
-         h++) {
-        if (h->is_needed && h->is_awaited) {
+    plan_hosts_for_each (h, plan_answers_hosts(a->answers)) {
+        if (h->is_awaited) {
             LIST_ADD(hosts, n) =
                 (struct presence){.host = h->name, .groups = h->groups, .record = h->record};
         }
@@ -218,37 +178,37 @@ static int look_for_departures(struct asking *a, struct err *reterr)
             take_departure(a, &hosts[i]);
         }
     }
-    if (!a->has_named_silent && is_any_silent(a)) {
-        name_silent_hosts(a, hosts, n);
-    }
     return 0;
 }
 
 static int collect(struct asking *a, struct err *reterr)
 {
-    const size_t n = a->answers->n_awaited;
+    struct plan_wait *wait = &a->wait;
     int r = 0;
 
-    a->n_asked = n;
-    for (size_t i = 0; i < a->answers->n; i++) {
-        a->n_needed += a->answers->hosts[i].is_needed && a->answers->hosts[i].is_awaited;
-    }
-    a->began_ms = a->heard_ms = clock_boot_ms();
+    *wait = (struct plan_wait){.is_urgent = a->q->is_urgent,
+        .has_progress = a->q->question.wants_progress,
+        .wait_ms = a->q->wait_ms,
+        .silence_ms = a->q->silence_ms};
+    plan_wait_begin(wait, plan_answers_hosts(a->answers), clock_boot_ms());
     /* A host is silent only if a read after its deadline lacks its answer. */
-    while (r == 0 && a->answers->n_awaited > 0 && a->read_ms < deadline_ms(a)) {
-        const uint64_t now_ms = clock_boot_ms();
+    while (r == 0 && wait->n_awaited > 0 && a->read_ms < plan_wait_deadline_ms(wait)) {
+        const uint64_t now_ms = clock_boot_ms(), deadline_ms = plan_wait_deadline_ms(wait);
 
-        progress_show(
-            a->q->progress, "plan: %zu of %zu hosts have answered", n - a->answers->n_awaited, n);
-        if (now_ms >= deadline_ms(a) || open_plan_may_lag(a->plan)) {
+        if (a->q->heeds_departures && !a->has_named_hosts && now_ms >= wait->began_ms + WAIT_NAMED_MS) {
+            name_awaited_hosts(a);
+        }
+        progress_show(a->q->progress, "plan: %zu of %zu hosts have answered",
+            wait->n_asked - wait->n_awaited, wait->n_asked);
+        if (now_ms >= deadline_ms || open_plan_may_lag(a->plan)) {
             r = catch_up(a, reterr);
         } else if (must_look_for_departures(a, now_ms)) {
             r = look_for_departures(a, reterr);
         } else {
-            r = take_events(a, MIN(deadline_ms(a), now_ms + TICK_MS), reterr);
+            r = take_events(a, MIN(deadline_ms, now_ms + TICK_MS), reterr);
         }
     }
-    if (clock_boot_ms() - a->began_ms >= WORKING_MS) {
+    if (plan_wait_is_exhausted(wait, clock_boot_ms())) {
         plan_answers_refuse_working(a->answers);
     }
     progress_clear(a->q->progress);

@@ -18,6 +18,7 @@ struct plan_request {
     const struct tree *bundles;  /* put first, with the number of the lease appended; or NULL */
     uint64_t wait_ms;            /* for an earlier plan to end, and again for the answers */
     bool is_urgent;              /* it waits only briefly, even for a host that is working */
+    bool heeds_departures; /* it looks for hosts that leave, so each host must have its groups */
     uint64_t silence_ms; /* so long it waits for a needed host that has not left (presence.h) */
     int64_t began_ms; /* of the command, since 1970; a host that was paused before is not needed */
     const char *reader_group; /* not NULL: a group of diff_host, which then shows hand-made files */

@@ -14,6 +14,8 @@
 #include "hint.h"
 #include "host_watch.h"
 #include "idle_write.h"
+#include "plan_wait.h"
+#include "presence.h"
 #include "shell_word.h"
 #include "table.h"
 
@@ -23,6 +25,7 @@ enum {
     TICK_MS = 250,
     REMINDER_MS = 10 * 1000, /* between two lines about a long wait */
     LAYER_KEYS_MAX = 50000,  /* of all groups, and of all hosts; later keys hide nothing */
+    PAUSE_LOOK_MS = 2000,
     BAR_COLUMNS = 10,
     NAMED_MAX = 20, /* hosts in each state; -o json has all */
 };
@@ -32,6 +35,7 @@ struct waiting {
     struct arrivals all;
     struct host_watch watch;
     uint64_t began_ms, show_at_ms;
+    uint64_t look_at_ms; /* when to look for orders to pause the awaited hosts */
     struct progress progress;
     bool has_bar, has_lines;
 };
@@ -429,6 +433,31 @@ static void read_layers(struct rpc *rpc, struct written_change *c)
     }
 }
 
+/* Ends the wait for the hosts that an operator has paused. A user who may not read the orders
+ * waits until the hosts confirm them. */
+static void look_for_pauses(struct waiting *w)
+{
+    _cleanup_free_ struct presence *hosts = NULL;
+    size_t n = 0;
+    int r;
+
+    for (size_t i = 0; i < w->all.n_hosts; i++) {
+        const struct arrival_host *h = w->all.hosts[i];
+
+        if (is_in(h, ARRIVAL_WAITING) && h->record != NULL && h->record->head.groups.n > 0) {
+            LIST_ADD(hosts, n) = (struct presence){
+                .host = h->name, .groups = h->record->head.groups, .record = h->record};
+        }
+    }
+    r = n > 0 ? presence_read(w->watch.rpc, hosts, n, NULL) : 0;
+    w->look_at_ms = r == V3_REFUSED ? UINT64_MAX : clock_boot_ms() + PAUSE_LOOK_MS + n;
+    for (size_t i = 0; i < n && r == 0; i++) {
+        if (hosts[i].departure == DEPARTURE_PAUSED) {
+            arrivals_take_pause(&w->all, hosts[i].host);
+        }
+    }
+}
+
 static int follow(struct waiting *w, enum outcome *ret, struct err *reterr)
 {
     for (;;) {
@@ -453,25 +482,10 @@ static int follow(struct waiting *w, enum outcome *ret, struct err *reterr)
         if (now >= w->show_at_ms) {
             show_progress(w, now);
         }
-    }
-}
-
-static bool is_unheard(const struct arrivals *all)
-{
-    bool is_concerned = false;
-
-    for (size_t i = 0; i < all->n_hosts; i++) {
-        const struct arrival_host *h = all->hosts[i];
-
-        if (!h->verdict.is_concerned) {
-            continue;
+        if (now >= w->look_at_ms && !host_watch_is_lost(&w->watch)) {
+            look_for_pauses(w);
         }
-        if (h->is_alive) {
-            return false;
-        }
-        is_concerned = true;
     }
-    return is_concerned;
 }
 
 static bool is_unused(const struct arrivals *all)
@@ -513,6 +527,7 @@ int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result)
     w.has_bar = w.progress.is_shown;
     w.has_lines = !w.has_bar && cli->format != OUTPUT_JSON;
     w.all.on_arrived = w.has_lines && a->version == 0 ? print_row : NULL;
+    w.look_at_ms = w.began_ms + WAIT_NAMED_MS;
     w.show_at_ms = w.began_ms + (w.has_bar ? 0 : REMINDER_MS / 5);
     for (size_t i = 0; i < a->n_site_hosts; i++) {
         arrivals_expect(&w.all, &a->site_hosts[i]);
@@ -528,6 +543,6 @@ int arrival_wait(struct arrival *a, const struct cli *cli, json_t *result)
     a->is_lost = w.all.lost_service != NULL;
     a->blames_change = w.all.counts[ARRIVAL_REFUSED] + w.all.counts[ARRIVAL_HELD] > w.all.n_failed;
     a->is_unused = is_unused(&w.all);
-    a->is_unheard = is_unheard(&w.all);
+    a->is_unheard = a->version != 0 && arrivals_reach_no_host(&w.all);
     return conclude(&w, outcome, result);
 }

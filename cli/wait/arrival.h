@@ -26,7 +26,7 @@ struct arrival {
     bool blames_change; /* a host has refused the written change, or holds it */
     bool is_lost;       /* a service works nowhere */
     bool is_unused;     /* the change concerns some hosts, and none of them has it */
-    bool is_unheard;    /* the change concerns some hosts, and all of them are silent */
+    bool is_unheard;    /* see arrivals_reach_no_host */
 };
 
 void arrival_deinit(struct arrival *a);

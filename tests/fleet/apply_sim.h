@@ -1,21 +1,26 @@
-/* A simulator for `decree apply` and `decree restart`. The real coordinator calls up to 12 hosts.
- * Each host runs the real participant, and for each service the real cycle, judge and tryout. The
- * store, the links and the services are models, and time is virtual. A seed chooses the fleet, the
- * fault of the version, the troubles, and the jobs: plans and applies that compete for the lock.
- * apply_sim_judge.c has the promises, and apply_sim_verdict.c the promise about a stored version.
+/* A simulator for `decree apply` and `decree restart`. The real rules of the plan and the real
+ * coordinator lead up to 12 hosts. Each host runs the real participant, and for each service the
+ * real cycle, judge and tryout. Records, answers and calls pass through the real writers and
+ * parsers. The store, the links and the services are models, and time is virtual. A seed chooses
+ * the fleet, its past, the fault of the version, the troubles, and the jobs: plans and applies that
+ * compete for the lock. apply_sim_judge.c has the promises, and apply_sim_verdict.c those about the
+ * verdict.
  *
- * apply_sim_service.c has the services and the shell of their cycles, apply_sim_tryout.c the shell
- * of their tryouts, apply_sim_host.c that of the participant, apply_sim_command.c that of the
- * coordinator, apply_sim_jobs.c all steps before and after it, apply_sim_store.c the store's
- * troubles, and apply_sim_world.c the seed. */
+ * The other files are shells, which decide nothing. apply_sim_service.c has the services and the
+ * shell of their cycles, apply_sim_tryout.c the shell of their tryouts, apply_sim_host.c that of
+ * the participant, and apply_sim_records.c what a host reports. apply_sim_jobs.c has the steps of a
+ * command: its plan in apply_sim_plan.c, its coordinator in apply_sim_command.c, and its write in
+ * apply_sim_write.c. apply_sim_store.c has the store's troubles, and apply_sim_world.c the seed. */
 #ifndef DECREE_TESTS_APPLY_SIM_H
 #define DECREE_TESTS_APPLY_SIM_H
 
 #include "chance.h"
-#include "coordinator.h"
+#include "host_roll.h"
 #include "late_rules.h"
 #include "late_writer.h"
 #include "leftovers.h"
+#include "plan_terms.h"
+#include "plan_wait.h"
 #include "proposal_rules.h"
 #include "site_lock.h"
 
@@ -31,7 +36,9 @@ enum {
     SIM_SILENCE_MS = 5 * 60 * 1000,
     SIM_TICK_MS = 50,
     SIM_VERIFY_MS = 3000,
-    SIM_PLAN = 100, /* its number, and the revision of the values before any put */
+    SIM_LIVE_VERSION = 50, /* its revision */
+    SIM_PLAN = 100,        /* its number, and the revision of the values before any put */
+    SIM_VERSION = 200,     /* the revision of the write */
 };
 
 #define SIM_NEVER UINT64_MAX
@@ -48,6 +55,18 @@ enum sim_fault {
     FAULT_CHECK,
     FAULT_WRITE,
     SIM_FAULTS
+};
+
+/* What has happened to a working service before the apply. */
+enum sim_past {
+    PAST_NONE,
+    PAST_EDIT,            /* somebody has edited a file that the version leaves alone */
+    PAST_EDIT_IN_THE_WAY, /* the edit keeps the new files out */
+    PAST_FAILED_WRITE,    /* the cause is gone */
+    PAST_FULL_DISK,       /* each write fails */
+    PAST_BAD_CHECK,       /* its check fails with all files */
+    PAST_REFUSED_PUT,
+    SIM_PASTS
 };
 
 struct sim_files {
@@ -74,6 +93,8 @@ struct sim_runner {
 struct sim_service {
     bool is_changed;
     bool was_down; /* with its previous files */
+    bool recovers; /* it is down only until the plan has ended */
+    enum sim_past past;
     enum sim_fault fault;
     bool is_killed;        /* by FAULT_FATAL */
     bool is_left_down;     /* the agent's note on its disk */
@@ -120,6 +141,7 @@ struct sim_agent {
     enum changes_state trouble; /* after it has given the read up */
     unsigned backend;           /* as far as it knows */
     enum tryout_goal goal;
+    bool has_recovered; /* its first service, which alone can be down before the apply */
     const char *failed_service;
     enum service_state failed_state;
     struct monitor connection;
@@ -140,14 +162,17 @@ struct sim_host {
     uint64_t life_ends_ms; /* of its sign of life */
     uint64_t rested_ms; /* when it last reached the store without a turn, and so answered a plan */
     bool is_paused;
-    bool is_shut_in;            /* with the new files, it gets no new connection */
+    uint64_t paused_ms;
+    bool hangs;      /* it is busy with an earlier apply for ever, and so answers no plan */
+    bool is_shut_in; /* with the new files, it gets no new connection */
     struct host_call left_call; /* on its disk; see leftovers.h */
     bool has_failed_late;
     bool has_put; /* its new files have the put */
 
     /* For the judge. */
-    bool has_trouble; /* its agent has ended, or has lost its link */
-    bool is_spared;   /* it has held the version when all agents restarted */
+    bool has_trouble;      /* its agent has ended, or has lost its link */
+    bool has_long_trouble; /* any trouble but a short outage of the store */
+    bool is_spared;        /* it has held the version when all agents restarted */
     bool is_harmed, has_served_new_files;
     uint64_t changed_ms; /* when it first ran the new files; 0: never */
     bool has_rested;     /* it is paused, and has ended its turn */
@@ -163,12 +188,23 @@ struct sim_event {
     struct call_answer answer;
 };
 
+/* A plan, with the records from its beginning. All is owned. */
+struct sim_plan {
+    struct plan_terms terms;
+    struct plan_wait wait;
+    uint64_t began_ms; /* of its command */
+    struct host_record *records[SIM_HOSTS_MAX];
+    struct plan_host hosts[SIM_HOSTS_MAX];
+    size_t n;
+    struct arena memory;
+};
+
 struct sim_command {
+    struct sim_plan *plan; /* owned */
     struct coordinator machine;
-    struct apply_host table[SIM_HOSTS_MAX];
-    struct apply_host *entries[SIM_HOSTS_MAX]; /* by the hosts; NULL: it has not run yet */
-    unsigned run;                              /* counts the applies that have called hosts */
-    uint64_t wave_ms;                          /* of the last call with files, or its first pass */
+    struct host_roll roll;
+    unsigned run;     /* counts the applies that have called hosts */
+    uint64_t wave_ms; /* of the last call with files, or its first pass */
     struct sim_event events[SIM_EVENTS_MAX];
     size_t n_events, n_seen;
     uint64_t gate_ends_ms; /* 0: no gate runs */
@@ -197,6 +233,8 @@ struct sim_job {
     uint64_t due_ms, began_ms; /* of its next step, and of its state */
     unsigned ticket;           /* 0: none */
     bool holds_lock, lends;
+    uint64_t queued_since_ms; /* 0: it has not waited for the lock */
+    struct sim_plan *plan;    /* owned; or nullptr */
 };
 
 struct sim_jobs {
@@ -236,6 +274,7 @@ struct apply_totals {
     unsigned refreshed, drained, restarted, resumed, late, failed_late;
     unsigned slow_rollbacks, started_after_failure;
     unsigned repeated, queued, denied, left_down, joined, set_aside;
+    unsigned failed_plans, recovered, unwritable, unreached, hanging;
     unsigned fenced_copies, compacted_answers, failed_reads;
 };
 
@@ -251,7 +290,7 @@ struct sim_scene {
     bool harms_witnesses;  /* the third group fails once the whole first group has the new files */
     bool has_harmful_put;  /* it is wrong only together with the version */
     bool is_wrong_for_all; /* each canary fails */
-    bool gate_says_no;
+    bool gate_says_no, skips_checks;
     uint64_t put_at_ms, kill_at_ms;
     unsigned n_troubles;
     uint64_t trouble_at_ms;
@@ -271,6 +310,7 @@ struct sim {
     struct sim_store store;
     uint64_t plan_ends_ms;
     bool is_written;
+    struct version_proof proofs[SIM_GROUPS]; /* of the written version */
     int64_t revision;
     unsigned backend; /* the live key of the first service */
     bool has_late_passed[SIM_GROUPS];
@@ -280,12 +320,16 @@ struct sim {
     for (struct sim_host * (h) = (sim)->hosts; (h) < (sim)->hosts + (sim)->n_hosts; (h)++)
 
 extern const char *const sim_service_names[SIM_SERVICES];
+extern const char *const sim_group_names[SIM_GROUPS];
 
 /* ---- apply_sim_service.c ---- */
 
 /* Whether its visitors get good answers. */
 bool sim_serves(const struct sim *sim, const struct sim_host *h, unsigned service);
 bool sim_changes(const struct sim_host *h);
+bool sim_passes_check(const struct sim_service *s, bool has_new_files);
+/* Returns whether the service failed before any version came, or cannot take any files. */
+bool sim_is_unable(const struct sim_service *s);
 /* Whether its announced check passes. */
 bool sim_is_announced(const struct sim *sim, const struct sim_host *h, unsigned service);
 struct monitor_facts sim_signs(const struct sim *sim, const struct sim_host *h, unsigned service);
@@ -299,6 +343,34 @@ bool sim_undo(struct sim_service *s, bool with_checkpoint);
 bool sim_has_units(const struct sim *sim, unsigned service);
 /* Returns when the stop ends. */
 uint64_t sim_stop_units(const struct sim *sim, struct sim_service *s);
+
+/* ---- apply_sim_records.c ---- */
+
+struct texts sim_groups_of(const struct sim_host *h);
+/* The caller frees both results. */
+struct host_record *sim_record_of(const struct sim *sim, const struct sim_host *h);
+struct plan_answer sim_answer_of(struct sim *sim, const struct sim_host *h);
+
+/* ---- apply_sim_plan.c ---- */
+
+static inline struct plan_hosts sim_plan_hosts(struct sim_plan *p)
+{
+    return (struct plan_hosts){p->hosts, p->n};
+}
+
+/* Returns the changed services of a group. `data` is the simulation. */
+struct texts sim_redefined(const void *data, const char *group, struct arena *memory);
+struct sim_plan *sim_plan_open(struct sim *sim, uint64_t queued_since_ms);
+struct sim_plan *sim_plan_free(struct sim_plan *p);
+/* Returns nullptr if the plan does not concern the host. */
+const struct plan_host *sim_plan_find(struct sim_plan *p, const struct sim_host *h);
+/* Takes the news of the hosts. Call it in each tick. */
+bool sim_plan_has_ended(struct sim *sim, struct sim_plan *p);
+bool sim_plan_passes(struct sim *sim, struct sim_plan *p);
+
+/* ---- apply_sim_write.c ---- */
+
+void sim_write_version(struct sim *sim);
 
 /* ---- apply_sim_tryout.c ---- */
 
@@ -327,7 +399,9 @@ void sim_note_answer(struct sim *sim, struct sim_host *h, enum call_result resul
 void sim_note_absences(struct sim *sim);
 /* Its agent ends, or gives its turn up because of a stop or a pause. */
 void sim_note_departure(struct sim *sim, struct sim_host *h);
+void sim_judge_plan(struct sim *sim, struct sim_plan *p, bool passes);
 void sim_judge_version(struct sim *sim);
+void sim_judge_exit_code(struct sim *sim, bool reaches_no_host);
 
 /* ---- apply_sim_host.c ---- */
 
@@ -342,7 +416,7 @@ void sim_host_crash(struct sim *sim, struct sim_host *h, uint64_t away_ms);
 
 /* For a host that the command does not know, an entry that is skipped. */
 const struct apply_host *sim_entry_of(const struct sim *sim, const struct sim_host *h);
-void sim_command_start(struct sim *sim);
+void sim_command_start(struct sim *sim, struct sim_plan *plan_consume);
 void sim_command_tick(struct sim *sim);
 void sim_command_end(struct sim *sim);
 

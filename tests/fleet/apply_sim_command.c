@@ -1,71 +1,35 @@
 /* The shell of the coordinator, as cli/apply/apply_turns.c is in the real command. The answers of
  * the hosts reach it in their order, but late. */
 #include "apply_sim.h"
+#include "newcomers.h"
 
 enum { NEWS_PERMILLE = 600, GATE_MS_MAX = 8000 };
 
-static const char *const group_names[SIM_GROUPS] = {"first", "second", "third"};
 static const char *const zone_names[SIM_ZONES] = {"", "east", "west"};
 
 /* ---- the table ---- */
 
-static struct apply_host describe(struct sim *sim, const struct sim_host *h)
-{
-    struct arena *memory = &sim->command.memory;
-    struct amount *paces = arena_calloc(memory, SIM_SERVICES, sizeof(*paces));
-    struct apply_host ret = {.candidate = {.host = h->name,
-                                 .order = "",
-                                 .groups = group_names[h->group],
-                                 .kind = h->kind,
-                                 .state = CANDIDATE_HEALTHY},
-        .paces = paces,
-        .restarts = sim->scene.restarts && sim_changes(h),
-        .settle_ms = sim->scene.settle_ms,
-        .zone = zone_names[h->zone],
-        .is_down = h->services[0].was_down && h->n_services == 1};
-
-    texts_add(memory, &ret.groups, group_names[h->group]);
-    for (unsigned i = 0; i < h->n_services; i++) {
-        _cleanup_free_ char *name = xasprintf("%s/%s", group_names[h->group], sim_service_names[i]);
-
-        if (h->services[i].is_changed) {
-            paces[ret.services.n] = sim->scene.pace;
-            texts_add(memory, &ret.services, sim_service_names[i]);
-            texts_add(memory, &ret.candidate.services, name);
-        }
-        if (h->services[i].was_down || h->services[i].is_killed) {
-            texts_add(memory, &ret.health.failing, sim_service_names[i]);
-            texts_add(memory, &ret.excused, sim_service_names[i]);
-            ret.candidate.state = CANDIDATE_FAILING;
-        }
-        if (h->services[i].is_left_down) {
-            texts_add(memory, &ret.health.left_down, sim_service_names[i]);
-            sim->totals->left_down += h->services[i].is_killed;
-        }
-    }
-    return ret;
-}
-
 const struct apply_host *sim_entry_of(const struct sim *sim, const struct sim_host *h)
 {
     static const struct apply_host unknown = {.turn.state = TURN_SKIPPED};
-    const struct apply_host *entry = sim->command.entries[h - sim->hosts];
+    const struct apply_host *entry = host_roll_entry(&sim->command.roll, h->name);
 
     return entry != NULL ? entry : &unknown;
 }
 
-static struct sim_host *host_of(const struct apply_host *entry)
+static struct sim_host *host_of(struct sim *sim, const struct apply_host *entry)
 {
-    return container_of(entry->candidate.host, struct sim_host, name[0]);
+    return &sim->hosts[strtoul(entry->candidate.host + strlen("h"), nullptr, 10)];
 }
 
-static struct apply_host *add_entry(struct sim *sim, const struct sim_host *h, size_t position)
+static struct roll_facts facts_of(
+    struct sim *sim, const struct sim_host *h, const struct host_record *record)
 {
-    struct sim_command *c = &sim->command;
-
-    c->table[position] = describe(sim, h);
-    c->entries[h - sim->hosts] = &c->table[position];
-    return &c->table[position];
+    return (struct roll_facts){.name = h->name,
+        .groups = sim_groups_of(h),
+        .record = record,
+        .asked = sim_plan_find(sim->command.plan, h),
+        .zone = zone_names[h->zone]};
 }
 
 static void on_result(void *data, const struct apply_host *h, enum turn_result result,
@@ -76,7 +40,7 @@ static void on_result(void *data, const struct apply_host *h, enum turn_result r
 
     sim_trace(sim, "command: %s is %s %s", h->candidate.host, turn_result_names[result],
         cause != NULL ? cause : "");
-    sim_judge_result(sim, host_of(h), result);
+    sim_judge_result(sim, host_of(sim, h), result);
     if (result == RESULT_PASSED && apply_host_changes(h)) {
         sim->command.wave_ms = sim->now_ms;
         sim->totals->set_aside += h->set_aside.n > 0;
@@ -89,52 +53,62 @@ static void forget_last_run(struct sim *sim)
 {
     sim->totals->repeated += sim->command.run > 0;
     coordinator_deinit(&sim->command.machine);
+    host_roll_deinit(&sim->command.roll);
+    sim->command.plan = sim_plan_free(sim->command.plan);
     sim_store_drop_calls(sim);
     sim_for_each_host (h, sim) {
-        sim->command.entries[h - sim->hosts] = NULL;
         h->keys.has_call = h->is_spared = h->has_left_unproven = false;
-        h->is_harmed = h->is_harmed && h->services[0].is_killed;
+        h->is_harmed = h->is_harmed && (h->services[0].is_killed || sim->command.run == 0);
         h->changed_ms = 0;
     }
 }
 
+static void call_roll(struct sim *sim, const bool has_failed[SIM_HOSTS_MAX])
+{
+    struct sim_command *c = &sim->command;
+    const struct texts concerned = c->plan->terms.proposed;
+
+    sim_for_each_host (h, sim) {
+        struct roll_facts f = facts_of(sim, h, c->plan->records[h - sim->hosts]);
+
+        f.has_failed_before = has_failed[h - sim->hosts];
+        host_roll_add(&c->roll, &f);
+    }
+    for (size_t i = 0; i < concerned.n; i++) {
+        host_roll_count_group(&c->roll, sim_plan_hosts(c->plan), concerned.items[i]);
+    }
+}
+
 /* The turns go on counting, which stands for the new number of the plan. */
-void sim_command_start(struct sim *sim)
+void sim_command_start(struct sim *sim, struct sim_plan *plan_consume)
 {
     struct sim_command *c = &sim->command;
     const int64_t n_turns = c->machine.n_turns;
-    bool has_failed[SIM_HOSTS_MAX];
-    size_t n = 0;
+    bool has_failed[SIM_HOSTS_MAX] = {};
 
     sim_for_each_host (h, sim) {
         has_failed[h - sim->hosts] = sim_entry_of(sim, h)->turn.state == TURN_FAILED;
     }
     forget_last_run(sim);
-    sim_for_each_host (h, sim) {
-        if (sim_host_takes_part(sim, h)) {
-            add_entry(sim, h, n++)->has_failed_before = has_failed[h - sim->hosts];
-        }
-    }
+    c->plan = plan_consume;
     c->run++;
     c->has_ended = false;
     c->gate_ends_ms = 0;
     c->n_events = c->n_seen = 0;
-    c->wave_ms = sim->now_ms;
+    c->wave_ms = c->plan->wait.began_ms;
     sim->plan_ends_ms = SIM_NEVER;
-    c->machine = (struct coordinator){.rules = sim->scene.rules,
-        .all = {c->table, n},
-        .on_result = on_result,
-        .data = sim,
-        .n_turns = n_turns};
-    for (unsigned i = 0; i < SIM_GROUPS; i++) {
-        texts_add(&c->memory, &c->machine.rules.verified_groups, group_names[i]);
-    }
+    c->machine = (struct coordinator){
+        .rules = sim->scene.rules, .on_result = on_result, .data = sim, .n_turns = n_turns};
+    c->machine.rules.verified_groups = (struct texts){(char *const *)sim_group_names, SIM_GROUPS};
+    call_roll(sim, has_failed);
     coordinator_init(&c->machine);
 }
 
 void sim_command_end(struct sim *sim)
 {
     coordinator_deinit(&sim->command.machine);
+    host_roll_deinit(&sim->command.roll);
+    (void)sim_plan_free(sim->command.plan);
     arena_deinit(&sim->command.memory);
 }
 
@@ -154,7 +128,7 @@ static void take_news(struct sim *sim)
 
     while (c->n_seen < c->n_events && chance_permille(&sim->chance, NEWS_PERMILLE)) {
         const struct sim_event *e = &c->events[c->n_seen++];
-        struct apply_host *entry = c->entries[e->host];
+        struct apply_host *entry = host_roll_entry(&c->roll, sim->hosts[e->host].name);
 
         if (entry != NULL && e->is_loss) {
             coordinator_take_loss(&c->machine, entry, sim->now_ms);
@@ -164,7 +138,7 @@ static void take_news(struct sim *sim)
     }
     host_table_for_each (entry, c->machine.all) {
         if (coordinator_misses(&c->machine, entry, sim->now_ms)) {
-            coordinator_take_presence(entry, departure_of(sim, host_of(entry)));
+            coordinator_take_presence(entry, departure_of(sim, host_of(sim, entry)), sim->now_ms);
         }
     }
     if (c->gate_ends_ms != 0 && sim->now_ms >= c->gate_ends_ms) {
@@ -184,11 +158,20 @@ static bool has_seen_all_answers(const struct sim_command *c)
     return true;
 }
 
+static struct host_call stored_call(struct sim *sim, struct host_call call)
+{
+    _cleanup_free_ char *text = nullptr;
+
+    call.is_revert = sim->scene.rules.is_revert;
+    text = host_call_format(&call);
+    return host_call_parse(&sim->command.memory, bytes_str(text));
+}
+
 static void set_calls(struct sim *sim, struct host_list list, bool has_call)
 {
     for (size_t i = 0; i < list.n; i++) {
-        const struct host_call *call = &list.hosts[i]->turn.call;
-        struct sim_host *h = host_of(list.hosts[i]);
+        const struct host_call stored = stored_call(sim, list.hosts[i]->turn.call), *call = &stored;
+        struct sim_host *h = host_of(sim, list.hosts[i]);
         const struct sim_copy copy = {h, .is_call = true, .call = *call};
 
         if (has_call) {
@@ -206,30 +189,26 @@ static void set_calls(struct sim *sim, struct host_list list, bool has_call)
     }
 }
 
-static bool has_working_files(const struct sim_host *h)
-{
-    return h->n_services > 1 || !h->services[0].was_down;
-}
-
 static void recount(struct sim *sim)
 {
-    struct coordinator *c = &sim->command.machine;
+    struct sim_command *c = &sim->command;
+    const struct newcomer_terms terms = {.asked = sim_plan_hosts(c->plan),
+        .writes = c->plan->terms.writes,
+        .redefined = sim_redefined,
+        .data = sim};
+    const size_t n_before = c->machine.all.n;
 
     sim_for_each_host (h, sim) {
-        struct apply_host *entry = sim->command.entries[h - sim->hosts];
+        if (newcomer_is_expected(&c->roll, h->name)) {
+            struct host_record *record = sim_record_of(sim, h);
+            const struct roll_facts f = facts_of(sim, h, record);
 
-        if (!sim_changes(h) || !sim_host_takes_part(sim, h) || !has_working_files(h)) {
-            continue;
-        }
-        if (entry != NULL) {
-            coordinator_take_return(c, entry);
-        } else {
-            (void)add_entry(sim, h, c->all.n);
-            coordinator_take_newcomer(c, (struct host_table){c->all.hosts, c->all.n + 1});
-            sim->totals->joined++;
+            newcomer_admit(&c->roll, &terms, &f);
+            (void)host_record_free(record);
         }
     }
-    coordinator_recounted(c);
+    sim->totals->joined += (unsigned)(c->machine.all.n - n_before);
+    coordinator_recounted(&c->machine);
 }
 
 /* Returns whether there may be more work at once. */
@@ -257,9 +236,7 @@ static bool work(struct sim *sim, struct coordinator_action action)
         recount(sim);
         break;
     case COORDINATOR_WRITE:
-        sim_trace(sim, "command: writes");
-        sim_judge_write(sim);
-        sim->is_written = true;
+        sim_write_version(sim);
         coordinator_written(&c->machine);
         break;
     default:

@@ -2,7 +2,7 @@
  * decides nothing. In some ticks the host reaches the store, and then exchanges all news. */
 #include "apply_sim.h"
 
-enum { STORE_TIMEOUT_MS = 10 * 1000, REACH_PERMILLE = 500 };
+enum { REACH_PERMILLE = 500 };
 
 /* ---- the store ---- */
 
@@ -13,6 +13,7 @@ static void put_answer(struct sim *sim, struct sim_host *h, struct call_answer a
     while (sim_store_delays(sim, &h->writer, (struct sim_copy){h, .answer = answer})) {}
     sim_trace(sim, "%s answers %s", h->name, call_result_names[answer.result]);
     sim->totals->outdated += answer.result == CALL_OUTDATED;
+    sim->totals->recovered += answer.result == CALL_RECOVERED;
     h->keys.has_answer = true;
     if (answer.result <= CALL_PASSED) {
         h->has_sent_pass = answer.result == CALL_PASSED;
@@ -38,7 +39,7 @@ static void begin_turn(struct sim_agent *a, const struct host_call *call)
     a->has_call = true;
     a->call = *call;
     a->fate = FATE_OPEN;
-    a->is_reading = a->is_read = false;
+    a->is_reading = a->is_read = a->has_recovered = false;
     a->n_errors = 0;
     a->trouble = CHANGES_NONE;
     a->failed_service = NULL;
@@ -51,26 +52,23 @@ bool sim_host_takes_part(const struct sim *sim, const struct sim_host *h)
 
 bool sim_host_is_late(const struct sim *sim, const struct sim_host *h)
 {
-    const struct apply_host *entry = sim_entry_of(sim, h);
+    const struct version_proof *proof = &sim->proofs[h->group];
 
-    if (!sim->is_written || sim->scene.rules.is_restart || !sim_changes(h)) {
+    if (!sim->is_written || sim->scene.rules.is_restart || !sim_changes(h) || h->hangs) {
         return false;
     }
-    if (h->has_failed_late || h->is_paused || entry->turn.state == TURN_FAILED) {
+    if (h->has_failed_late || h->is_paused || texts_have(proof->failed, h->name)) {
         return false;
     }
     if (h->services[0].is_committed && h->services[1].is_committed == h->services[1].is_changed) {
         return false;
     }
-    if (!apply_host_changes(entry)) { /* it was away during the whole apply */
-        return true;
-    }
-    return coordinator_has_proven(&sim->command.machine, entry);
+    return version_proof_vouches(proof, sim_service_names[0], h->name);
 }
 
 static void claim_late_slot(struct sim *sim, struct sim_host *h)
 {
-    struct host_call call = late_call(&(struct version_proof){.plan = SIM_PLAN}, h->name);
+    struct host_call call = late_call(&sim->proofs[h->group], h->name);
     size_t n = 0, n_late = 0;
 
     sim_for_each_host (other, sim) {
@@ -144,7 +142,7 @@ static void reach_store(struct sim *sim, struct sim_host *h)
         put_answer(sim, h, a->answer);
     }
     a->backend = sim->backend;
-    if (!a->has_call && !a->is_stopping && a->goal == GOAL_HALT) {
+    if (!a->has_call && !a->is_stopping && a->goal == GOAL_HALT && !h->hangs) {
         h->rested_ms = a->leftovers.call.plan == 0 ? sim->now_ms : h->rested_ms;
         if (is_open) {
             claim(sim, h);
@@ -179,10 +177,11 @@ static struct monitor *monitor_of(struct sim_host *h, unsigned service)
     return &h->services[service].runner.cycle.monitor;
 }
 
-static struct monitor_facts connection_facts(const struct sim *sim)
+static struct monitor_facts connection_facts(const struct sim *sim, const struct sim_host *h)
 {
-    return (struct monitor_facts){
-        .now_ms = sim->now_ms, .has_sign[SIGN_VERIFY] = true, .timeout_ms = STORE_TIMEOUT_MS};
+    return (struct monitor_facts){.now_ms = sim->now_ms,
+        .has_sign[SIGN_VERIFY] = true,
+        .timeout_ms = baseline_connection_timeout_ms(&h->agent.call)};
 }
 
 static void ask_services(struct sim_host *h)
@@ -195,15 +194,16 @@ static void ask_services(struct sim_host *h)
 static void watch(const struct sim *sim, struct sim_host *h)
 {
     const struct host_call *call = &h->agent.call;
-    const enum baseline usual = call->has_baseline ? BASELINE_PASSES : BASELINE_UNKNOWN;
 
     for (unsigned i = 0; i < h->n_services; i++) {
-        const bool is_failing = texts_have(call->baseline.failing, sim_service_names[i]);
+        const enum service_state state = cycle_finding(&h->services[i].runner.cycle)->state;
+        const enum baseline verify = call->has_baseline
+            ? baseline_by_call(call, sim_service_names[i], state)
+            : BASELINE_UNKNOWN;
 
-        monitor_watch(
-            monitor_of(h, i), sim->now_ms, is_failing ? BASELINE_FAILS : usual, BASELINE_UNKNOWN);
+        monitor_watch(monitor_of(h, i), sim->now_ms, verify, BASELINE_UNKNOWN);
     }
-    monitor_watch(&h->agent.connection, sim->now_ms, usual, BASELINE_NONE);
+    monitor_watch(&h->agent.connection, sim->now_ms, baseline_of_connection(call), BASELINE_NONE);
     monitor_ask(&h->agent.connection);
     ask_services(h);
     h->agent.is_watching = true;
@@ -211,7 +211,7 @@ static void watch(const struct sim *sim, struct sim_host *h)
 
 static void judge(const struct sim *sim, struct sim_host *h)
 {
-    const struct monitor_facts connection = connection_facts(sim);
+    const struct monitor_facts connection = connection_facts(sim, h);
 
     monitor_judge(&h->agent.connection, &connection, JUDGE_CRASHES);
     for (unsigned i = 0; i < h->n_services; i++) {
@@ -230,13 +230,17 @@ static bool can_connect(const struct sim *sim, const struct sim_host *h)
 
 static enum health_state run_tests(struct sim *sim, struct sim_host *h)
 {
-    const struct monitor_facts connection = connection_facts(sim);
+    const struct monitor_facts connection = connection_facts(sim, h);
     struct sim_agent *a = &h->agent;
     enum health_state state;
 
     if (a->machine.state == PARTICIPANT_BORROWING && !a->is_watching &&
         sim_tryouts_slowest(h) > TRYOUT_HALTING && sim->now_ms >= h->busy_until_ms) {
         watch(sim, h);
+    }
+    if (a->machine.state == PARTICIPANT_BORROWING && a->is_watching) {
+        a->has_recovered =
+            texts_have(a->call.doubted, sim_service_names[0]) && monitor_was_well(monitor_of(h, 0));
     }
     if (monitor_begin_run(&a->connection, &connection)) {
         monitor_end_run(
@@ -268,6 +272,8 @@ static void answer(struct sim *sim, struct sim_host *h)
         .result = a->machine.result,
         .parting = a->machine.parting,
         .revision = SIM_PLAN + h->has_put,
+        .is_busy = a->machine.is_busy,
+        .recovered = {(char *const *)sim_service_names, a->has_recovered},
         .service = names_service ? a->failed_service : "",
         .state =
             names_service ? a->failed_state : (h->is_paused ? SERVICE_PAUSED : SERVICE_UNKNOWN)};
@@ -296,7 +302,8 @@ static void begin_end(struct sim *sim, struct sim_host *h, enum tryout_goal goal
     if (a->is_late && goal == GOAL_COMMIT) {
         sim->has_late_passed[h->group] = true;
         sim->totals->late++;
-    } else if (a->is_late && a->machine.result == CALL_REFUSED) {
+    } else if (a->is_late &&
+        (a->machine.result == CALL_REFUSED || sim_is_unable(&h->services[0]))) {
         h->has_failed_late = true;
         sim->totals->failed_late++;
     }
@@ -366,6 +373,7 @@ static enum participant_work step(struct sim *sim, struct sim_host *h)
         .is_at_rest = a->is_watching,
         .changes = MAX(changes, a->trouble),
         .health = health,
+        .has_recovered = a->has_recovered,
         .settle_ms = sim->scene.settle_ms,
         .has_version = true};
     const enum participant_work what = participant_step(&a->machine, &f);
@@ -409,7 +417,7 @@ void sim_host_crash(struct sim *sim, struct sim_host *h, uint64_t away_ms)
     monitor_deinit(&h->agent.connection);
     h->agent = (struct sim_agent){.backend = h->agent.backend};
     h->away_until_ms = sim->now_ms + away_ms;
-    h->has_trouble = true;
+    h->has_trouble = h->has_long_trouble = true;
 }
 
 static void start_agent(struct sim *sim, struct sim_host *h)

@@ -84,6 +84,7 @@ static void seek_lock(struct sim *sim, struct sim_job *j)
         break;
     case LOCK_TAKE_TICKET:
         j->ticket = ++sim->jobs.n_tickets;
+        j->queued_since_ms = j->began_ms;
         sim->totals->queued++;
         break;
     case LOCK_GIVE_UP:
@@ -96,33 +97,21 @@ static void seek_lock(struct sim *sim, struct sim_job *j)
 
 /* ---- the plan ---- */
 
-static bool lacks_answer(struct sim *sim, const struct sim_job *j)
-{
-    sim_for_each_host (h, sim) {
-        if (sim_changes(h) && sim_host_takes_part(sim, h) && h->rested_ms <= j->began_ms) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void ask(struct sim *sim, struct sim_job *j)
 {
-    const bool is_lenient = sim->scene.rules.is_revert || sim->scene.rules.is_restart;
-    const bool is_incomplete = !is_lenient && lacks_answer(sim, j);
-
-    if (is_incomplete && sim->now_ms - j->began_ms < SIM_SILENCE_MS) {
+    if (!sim_plan_has_ended(sim, j->plan)) {
         return;
     }
     sim->jobs.asking = NULL;
     if (sim->jobs.needs_grant && !sim->jobs.is_granted) {
         sim_violate(sim, "lock: another job has taken back a permission that a plan needs");
     }
-    if (j->is_dry_run || is_incomplete || sim_is_denied(sim)) {
+    if (!sim_plan_passes(sim, j->plan) || j->is_dry_run || sim_is_denied(sim)) {
+        j->plan = sim_plan_free(j->plan);
         move(sim, j, JOB_GIVING_BACK);
         return;
     }
-    sim_command_start(sim);
+    sim_command_start(sim, TAKE_PTR(j->plan));
     move(sim, j, JOB_CALLING);
 }
 
@@ -164,6 +153,7 @@ static void step(struct sim *sim, struct sim_job *j)
             move(sim, j, JOB_UNLOCKING);
         } else if (jobs->asking == NULL && sim->now_ms >= sim->plan_ends_ms) {
             jobs->asking = j;
+            j->plan = sim_plan_open(sim, j->queued_since_ms);
             move(sim, j, JOB_ASKING);
         }
         break;

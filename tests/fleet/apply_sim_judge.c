@@ -2,7 +2,11 @@
  * the command claims.
  *
  * - whole: In the end each host has the previous files, unless the version is written.
- * - verdict: apply_sim_verdict.c.
+ * - verdict: apply_sim_verdict.c, which also has the next three promises.
+ * - plan: No plan passes if the new files fail the check of a healthy host.
+ * - urgent: The plan of a rollback waits 10 s at most, also for a hanging host.
+ * - exit: The exit code is 7 if no changed host has taken part, and not if a host has passed.
+ * - outage: A short outage of the store makes no host refuse a good rollback.
  * - write: A host that fails after its confirmation still stops the write, if it reaches the store.
  * - lock: No job takes back a permission that the plan of another job needs.
  * - consent: No version is written unless half of the hosts of each group have taken part.
@@ -10,7 +14,8 @@
  * - harm: A fault that each host would meet harms one host of a kind, also if a put brings it.
  *   A repeated apply leaves no second host down.
  * - veto: A good version reaches all healthy hosts, whatever was broken before.
- * - pace: Restarts never take a whole group down, also when the command is killed.
+ * - pace: Restarts never take a whole group down, also when the command is killed. No more hosts
+ *   install the version at a time than their pace allows.
  * - bake: No host of a wave gets the version before all earlier hosts have had it for a bake.
  * - pause: A paused host ends its turn with its previous files, and then changes nothing.
  * - proof: No host counts as proven unless a host of its kind has served the version.
@@ -61,7 +66,7 @@ void sim_violate(struct sim *sim, const char *format, ...)
 
 static bool was_healthy(const struct sim_host *h)
 {
-    return !h->services[0].was_down && !h->services[1].was_down;
+    return !sim_is_unable(&h->services[0]) && !sim_is_unable(&h->services[1]);
 }
 
 static bool has_trouble(struct sim *sim)
@@ -81,7 +86,7 @@ static bool has_all_files(const struct sim_host *h, bool is_new)
     for (unsigned i = 0; i < h->n_services; i++) {
         const struct sim_service *s = &h->services[i];
 
-        if (s->is_changed && !(is_new && s->was_down) &&
+        if (s->is_changed && !(is_new && sim_is_unable(s)) &&
             (s->files.is_new != is_new || (s->running.is_new != is_new && !s->is_owed))) {
             return false;
         }
@@ -116,6 +121,10 @@ void sim_judge_result(struct sim *sim, const struct sim_host *h, enum turn_resul
         !sim->scene.has_fault) {
         sim_violate(sim, "skip: %s is skipped, although it is healthy", h->name);
     }
+    if (result == RESULT_REFUSED && sim->scene.rules.is_revert && was_healthy(h) &&
+        !h->has_long_trouble && !sim->scene.has_fault && !sim->store.errs_for_ever) {
+        sim_violate(sim, "outage: %s refuses a good rollback", h->name);
+    }
 }
 
 static void judge_live_key(struct sim *sim, struct sim_host *h)
@@ -142,6 +151,22 @@ static void judge_pace(struct sim *sim, unsigned group)
     }
     if (n >= 3 && n_restarting == n && !sim->scene.has_fault && !has_trouble(sim)) {
         sim_violate(sim, "pace: all %u hosts of group %u restart", n, group);
+    }
+}
+
+static void judge_width(struct sim *sim, unsigned group)
+{
+    size_t n = 0, n_installing = 0;
+
+    sim_for_each_host (h, sim) {
+        const bool is_installing = h->agent.machine.state == PARTICIPANT_INSTALLING;
+
+        n += h->group == group;
+        n_installing += h->group == group && is_installing && was_healthy(h) &&
+            h->agent.call.role == CALL_FOLLOWER;
+    }
+    if (n_installing > MAX(amount_of(sim->scene.pace, n), (size_t)1) && !has_trouble(sim)) {
+        sim_violate(sim, "pace: %zu of %zu hosts install at a time", n_installing, n);
     }
 }
 
@@ -228,6 +253,10 @@ void sim_judge_tick(struct sim *sim)
     for (unsigned group = 0; group < SIM_GROUPS && sim->scene.restarts; group++) {
         judge_pace(sim, group);
     }
+    for (unsigned group = 0;
+        group < SIM_GROUPS && sim->scene.pace.n > 0 && !sim->scene.rules.is_restart; group++) {
+        judge_width(sim, group);
+    }
 }
 
 /* ---- at the write ---- */
@@ -313,7 +342,8 @@ void sim_judge_write(struct sim *sim)
         } else if (sim_changes(h) && entry->turn.state == TURN_WAITING) {
             sim_violate(sim, "write: %s was never called", h->name);
         }
-        if (apply_host_changes(entry) && !c->rules.is_revert && coordinator_has_proven(c, entry)) {
+        if (sim_changes(h) && !c->rules.is_revert &&
+            version_proof_names(&sim->proofs[h->group], sim_service_names[0], h->name)) {
             judge_proof(sim, h);
         }
     }

@@ -54,6 +54,23 @@ bool sim_changes(const struct sim_host *h)
     return h->services[0].is_changed;
 }
 
+bool sim_passes_check(const struct sim_service *s, bool has_new_files)
+{
+    return s->past != PAST_BAD_CHECK && !(has_new_files && s->fault == FAULT_CHECK);
+}
+
+bool sim_is_unable(const struct sim_service *s)
+{
+    if (s->was_down) {
+        return true;
+    }
+    if (s->past == PAST_EDIT || s->past == PAST_FAILED_WRITE) {
+        return s->fault == FAULT_WRITE; /* nobody can tell whose fault this write is */
+    }
+    return s->past == PAST_EDIT_IN_THE_WAY || s->past == PAST_FULL_DISK ||
+        s->past == PAST_BAD_CHECK;
+}
+
 /* ---- units ---- */
 
 bool sim_has_units(const struct sim *sim, unsigned service)
@@ -159,6 +176,11 @@ static struct cycle_event end_work(struct sim *sim, struct sim_host *h, unsigned
     switch (r->work.work) {
     case WORK_STAGE:
         e.staged = stage(s);
+        if (s->past == PAST_EDIT_IN_THE_WAY && r->rendered.is_new) {
+            e.staged.as = STAGED_LEFT;
+            e.failure = SERVICE_EDITED;
+            sim->totals->unwritable++;
+        }
         e.staged.has_units = sim_has_units(sim, service) && e.staged.as == STAGED_READY;
         return e;
     case WORK_START_UNITS:
@@ -166,7 +188,7 @@ static struct cycle_event end_work(struct sim *sim, struct sim_host *h, unsigned
         start_units(s);
         break;
     case WORK_CHECK:
-        e.ok = !r->rendered.is_new || s->fault != FAULT_CHECK;
+        e.ok = !r->rendered.is_new || sim_passes_check(s, true);
         break;
     case WORK_VERIFY:
         e.ok = sim_serves(sim, h, service);
@@ -186,7 +208,9 @@ static struct cycle_event end_work(struct sim *sim, struct sim_host *h, unsigned
     case WORK_STOP_UNITS:
         break;
     default:
-        e.ok = r->work.work != WORK_SWAP || !r->rendered.is_new || s->fault != FAULT_WRITE;
+        e.reason.is_host_defect = s->past == PAST_FULL_DISK;
+        e.ok = r->work.work != WORK_SWAP || !r->rendered.is_new ||
+            (s->fault != FAULT_WRITE && !e.reason.is_host_defect);
         if (e.ok) {
             end_job(s, &r->work);
         }
@@ -307,6 +331,15 @@ static void tell_news(struct sim *sim, struct sim_host *h, unsigned service)
     }
 }
 
+/* A service recovers before its host has claimed any call, so the host must notice that. */
+static void recover(struct sim *sim, struct sim_host *h, struct sim_service *s)
+{
+    if (s->recovers && sim->command.run > 0) {
+        s->recovers = false;
+        s->was_down = h->agent.done_turn != 0 || h->has_trouble;
+    }
+}
+
 void sim_cycle_tick(struct sim *sim, struct sim_host *h, unsigned service)
 {
     struct sim_runner *r = &h->services[service].runner;
@@ -316,6 +349,7 @@ void sim_cycle_tick(struct sim *sim, struct sim_host *h, unsigned service)
     if (!r->is_in_tryout && !h->services[service].running.is_new && sim_serves(sim, h, service)) {
         h->services[service].is_left_down = false;
     }
+    recover(sim, h, &h->services[service]);
     tell_news(sim, h, service);
     if (r->done_ms != 0 && sim->now_ms >= r->done_ms) {
         r->done_ms = 0;

@@ -3,9 +3,9 @@
  * This judge asks the command for nothing but the times of its steps. It compares the stored
  * version with what each host has really done, whatever troubles the host has had. A changed
  * service is in order if its host has said truthfully, after the last wave, that it passes; or if
- * it was down before any version came. A host is in order if all its changed services are, or if it
- * was absent at some time since the last wave. It must not have left with files that
- * had yet to pass. No more hosts may be out of order than max_failures allows. */
+ * it was down or unable to take files before any version came. A host is in order if all its
+ * changed services are, or if it was absent at some time since the last wave. It must not have left
+ * with files that had yet to pass. No more hosts may be out of order than max_failures allows. */
 #include "apply_sim.h"
 
 enum { NOTICE_MS = 9000 }; /* a sweep has shown a dead service by then */
@@ -60,7 +60,7 @@ static bool are_services_in_order(const struct sim *sim, const struct sim_host *
     for (unsigned i = 0; i < h->n_services; i++) {
         const struct sim_service *s = &h->services[i];
 
-        if (s->is_changed && !s->was_down && s->confirmed_ms < sim->command.wave_ms) {
+        if (s->is_changed && !sim_is_unable(s) && s->confirmed_ms < sim->command.wave_ms) {
             return false;
         }
     }
@@ -83,5 +83,52 @@ void sim_judge_version(struct sim *sim)
         if (!is_in_order(sim, h) && ++n > sim->scene.rules.max_failures.n) {
             sim_violate(sim, "verdict: %s has not confirmed the stored version", h->name);
         }
+    }
+}
+
+/* ---- the plan ---- */
+
+void sim_judge_plan(struct sim *sim, struct sim_plan *p, bool passes)
+{
+    constexpr uint64_t URGENT_MS = 11 * 1000;
+
+    if (sim->scene.rules.is_revert && !sim->scene.rules.is_strict &&
+        sim->now_ms - p->wait.began_ms > URGENT_MS) {
+        sim_violate(sim, "urgent: a rollback waits too long for a host");
+    }
+    sim_for_each_host (h, sim) {
+        const bool has_answered = sim_host_takes_part(sim, h) && h->rested_ms > p->wait.began_ms;
+
+        for (unsigned i = 0; i < h->n_services && has_answered && passes; i++) {
+            const struct sim_service *s = &h->services[i];
+            const bool has_check = s->is_changed && !sim->scene.skips_checks;
+            const bool is_excused = sim->scene.rules.is_revert && s->past != PAST_NONE;
+
+            if (has_check && !is_excused && sim_passes_check(s, false) &&
+                !sim_passes_check(s, true) && sim_plan_find(p, h)->answer.number != 0) {
+                sim_violate(sim, "plan: it passes, although the check fails on %s", h->name);
+            }
+        }
+    }
+}
+
+/* ---- the exit code ---- */
+
+void sim_judge_exit_code(struct sim *sim, bool reaches_no_host)
+{
+    bool is_any_present = false, is_any_holding = false;
+
+    sim_for_each_host (h, sim) {
+        if (sim_changes(h)) {
+            is_any_present = is_any_present || sim_host_takes_part(sim, h) || h->changed_ms != 0;
+            is_any_holding = is_any_holding || (h->changed_ms != 0 && !h->has_trouble);
+        }
+    }
+    sim->totals->unreached += reaches_no_host;
+    if (!reaches_no_host && !is_any_present) {
+        sim_violate(sim, "exit: the code is 0, although no changed host has taken part");
+    }
+    if (reaches_no_host && is_any_holding) {
+        sim_violate(sim, "exit: the code is 7, although a host has tested the version");
     }
 }

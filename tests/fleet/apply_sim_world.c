@@ -9,6 +9,7 @@ enum {
     START_MS = 1000 * 1000,
     BUSY_MS = 12 * 1000, /* most applies take this long, so troubles come within this time */
     LIVE_KEY_MS = 4500,
+    SHORT_OUTAGE_MS = 14 * 1000, /* the lease of a turn outlasts it */
     RESULT_MS = 60 * 1000,
     END_MS = START_MS + 60 * 60 * 1000,
 };
@@ -61,6 +62,64 @@ static void make_hosts(struct sim *sim)
     }
 }
 
+/* The first host has no past, so it can be the canary. A service that shares its program cannot go
+ * alone, so its excuse would not help the version. */
+static void make_pasts(struct sim *sim)
+{
+    const bool has_pasts = one_in(sim, 2) && !sim->scene.rules.is_restart;
+
+    for (struct sim_host *h = sim->hosts + 1; h < sim->hosts + sim->n_hosts && has_pasts; h++) {
+        struct sim_service *s = &h->services[0];
+
+        if (h->group != 0 || h->shares_program) {
+            continue;
+        }
+        s->recovers = s->was_down && one_in(sim, 2) && !sim->scene.rules.is_revert;
+        sim->scene.has_fault = sim->scene.has_fault || (s->recovers && s->fault != FAULT_NONE);
+        if (s->was_down || !one_in(sim, 3)) {
+            continue;
+        }
+        s->past = (enum sim_past)(1 + below(sim, SIM_PASTS - 1));
+        if (s->past == PAST_BAD_CHECK && sim->scene.skips_checks) {
+            s->past = PAST_NONE; /* only a plan finds out that the host is at fault */
+        }
+        if (s->fault == FAULT_NONE && one_in(sim, 4)) {
+            s->fault = one_in(sim, 2) ? FAULT_WRONG : FAULT_RELOAD;
+            sim->scene.has_fault = true;
+        }
+    }
+}
+
+/* The version has the value of the refused put, which has harmed its canary already. */
+static void blame_refused_put(struct sim *sim)
+{
+    sim_for_each_host (h, sim) {
+        if (h->services[0].past == PAST_REFUSED_PUT && sim->scene.is_wrong_for_all) {
+            h->is_harmed = true;
+        }
+    }
+}
+
+/* In some scenes no changed host takes part, or a host hangs in an earlier apply. */
+static void make_absences(struct sim *sim)
+{
+    const bool are_all_absent = one_in(sim, 40);
+    struct sim_host *odd = some_host(sim);
+
+    sim_for_each_host (h, sim) {
+        if (are_all_absent && sim_changes(h)) {
+            h->has_trouble = h->has_long_trouble = true;
+            h->is_paused = one_in(sim, 2);
+            h->away_until_ms += h->is_paused ? 0 : RESULT_MS;
+            h->life_ends_ms = h->is_paused ? h->life_ends_ms : 0;
+        }
+    }
+    if (sim->scene.rules.is_revert && !sim->scene.rules.is_strict && one_in(sim, 4)) {
+        odd->hangs = odd->has_trouble = odd->has_long_trouble = true;
+        sim->totals->hanging++;
+    }
+}
+
 static void make_fault(struct sim *sim)
 {
     struct sim_scene *scene = &sim->scene;
@@ -97,7 +156,7 @@ static void make_fault(struct sim *sim)
         scene->put_at_ms = some_time_ms(sim);
         break;
     case 7: /* it comes late */
-        odd->is_shut_in = odd->has_trouble = true;
+        odd->is_shut_in = odd->has_trouble = odd->has_long_trouble = true;
         odd->away_until_ms += one_in(sim, 2) ? RESULT_MS : below(sim, BUSY_MS);
         odd->life_ends_ms = 0;
         break;
@@ -146,7 +205,7 @@ static void make_scene(struct sim *sim)
 
     scene->restarts = one_in(sim, 3);
     if (scene->restarts) {
-        scene->pace = (struct amount){25, true};
+        scene->pace = (struct amount){one_in(sim, 4) ? 0 : 25, true};
     } else if (one_in(sim, 2)) {
         scene->pace = (struct amount){1 + below(sim, 3), false};
     }
@@ -158,6 +217,7 @@ static void make_scene(struct sim *sim)
         .result_ms = RESULT_MS,
         .silence_ms = SIM_SILENCE_MS};
     scene->gate_says_no = scene->rules.has_gate && one_in(sim, 4);
+    scene->skips_checks = one_in(sim, 3);
     scene->put_at_ms = one_in(sim, 4) ? some_time_ms(sim) : SIM_NEVER;
     scene->kill_at_ms = one_in(sim, 4) ? some_time_ms(sim) : SIM_NEVER;
     scene->n_troubles = one_in(sim, 3) ? 1 + below(sim, 3) : 0;
@@ -173,6 +233,9 @@ static void make_scene(struct sim *sim)
     if (!scene->rules.is_restart) {
         make_fault(sim);
     }
+    make_pasts(sim);
+    blame_refused_put(sim);
+    make_absences(sim);
     make_waves(sim);
     make_units(sim);
     if (!scene->has_fault && scene->n_troubles == 0 && scene->put_at_ms == SIM_NEVER) {
@@ -185,10 +248,13 @@ static void make_scene(struct sim *sim)
 static void make_trouble(struct sim *sim)
 {
     struct sim_host *h = some_host(sim);
-    const uint64_t ms = 1 + below(sim, one_in(sim, 2) ? 3000 : 5 * TURN_LEASE_S * 1000);
+    const unsigned longest_ms[] = {3000, SHORT_OUTAGE_MS, 5 * TURN_LEASE_S * 1000};
+    const uint64_t ms = 1 + below(sim, longest_ms[below(sim, ARRAY_SIZE(longest_ms))]);
+    const unsigned kind = below(sim, 7);
 
+    h->has_long_trouble = h->has_trouble || kind != 2 || ms > SHORT_OUTAGE_MS;
     h->has_trouble = true;
-    switch (below(sim, 7)) {
+    switch (kind) {
     case 0:
         sim_host_crash(sim, h, ms);
         break;
@@ -203,6 +269,7 @@ static void make_trouble(struct sim *sim)
     case 3:
         sim_trace(sim, "%s is paused", h->name);
         h->is_paused = true;
+        h->paused_ms = sim->now_ms;
         sim->totals->paused += h->agent.has_call;
         break;
     case 4:
@@ -216,6 +283,8 @@ static void make_trouble(struct sim *sim)
     default:
         sim_trace(sim, "all hosts lose the store");
         sim_for_each_host (each, sim) {
+            each->has_long_trouble =
+                each->has_long_trouble || each->has_trouble || ms > SHORT_OUTAGE_MS;
             each->has_trouble = true;
             each->cut_until_ms = sim->now_ms + ms;
         }
@@ -290,6 +359,7 @@ bool apply_sim_run(uint64_t seed, bool is_traced, struct apply_totals *counts)
     sim->is_traced = is_traced;
     sim->totals = counts;
     sim->command.has_ended = true;
+    sim->command.roll.turns = &sim->command.machine;
     sim->revision = SIM_PLAN;
     make_scene(sim);
     sim_store_start(sim);

@@ -1,7 +1,7 @@
 /* A simulator for puts (apply_sim.h has the one for applies): up to 50 hosts run the real cycle
  * (agent/cycle) and the real rules of rollouts, in virtual time, from a seed. Store, templates,
  * disks and services are models. A reload is a signal, so the old process still answers for a
- * moment. It judges three promises:
+ * moment. It judges four promises:
  *
  * - harm: A mistake in a shared key or a template harms one healthy host of each cohort, and one
  *   more if a canary vanishes before its verdict.
@@ -9,6 +9,7 @@
  *   always. Nothing is held without a mistake or two vanished canaries.
  * - truth: A host that says ok runs the newest files. A host that has refused has its previous
  *   files.
+ * - past: No host moves on to values from before the last version that has changed its keys.
  *
  * fleet_agent.c is the shell of a host's cycle, fleet_turns.c its link to the store,
  * fleet_machine.c its disk and its service, fleet_store.c the store, and
@@ -85,6 +86,7 @@ struct turns {
     int64_t view_revision;
     bool is_fresh;
     enum claim_state claim;
+    int64_t versioned_at; /* the last version when the host made its wish */
     uint64_t waits_since_ms, free_since_ms, verdict_at_ms;
 };
 
@@ -134,6 +136,10 @@ struct world {
     size_t n_history;
     struct version_proof proof; /* of the last apply; {0} after a new template */
     int64_t deleted[KEYS];
+    /* The record of the last version, which may be a version of another service. */
+    struct version_proof last_version;
+    int64_t versioned_at; /* the last version of this service; only the judge knows it */
+    struct arena memory;
     struct group groups[GROUPS_MAX];
     struct host hosts[HOSTS_MAX];
     unsigned n_hosts;
@@ -152,6 +158,8 @@ const struct keyspace *store_now(const struct world *w);
 void store_put(struct world *w, unsigned mask, const uint8_t values[KEYS]);
 /* The same with a proof of all keys. */
 void store_put_version(struct world *w, unsigned mask, const uint8_t values[KEYS]);
+/* Writes a version that changes only another service. */
+void store_put_other_version(struct world *w);
 /* NULL if the revision is compacted. */
 struct inputs *store_inputs(const struct world *w, const struct host *h, int64_t revision);
 void store_read(const struct world *w, struct host *h);

@@ -13,6 +13,7 @@ static struct cycle_facts facts_of(const struct world *w, const struct host *h)
     f.has_kept_templates = h->has_kept_templates;
     f.leftover = &ok;
     f.proof = w->proof.revision != 0 ? &w->proof : NULL;
+    f.last_version = &w->last_version;
     return f;
 }
 

@@ -30,6 +30,9 @@ static void print_totals(const struct apply_totals *t)
     (void)printf("jobs: %u repeated, %u queued; %u hosts denied, %u left down, %u joined, %u "
                  "passed without a broken service\n",
         t->repeated, t->queued, t->denied, t->left_down, t->joined, t->set_aside);
+    (void)printf("verdicts: %u failed plans, %u recoveries, %u edits in the way, %u versions that "
+                 "reach no host, %u hanging hosts\n",
+        t->failed_plans, t->recovered, t->unwritable, t->unreached, t->hanging);
     (void)printf("units: %u rollbacks with a stop, %u starts after a failed write\n",
         t->slow_rollbacks, t->started_after_failure);
     (void)printf("store: %" PRIu64 " late copies turned back in puts and %u in applies, %u answers "
@@ -44,7 +47,8 @@ static bool has_all_events(const struct apply_totals *t)
         t->stopped_by_witness, t->killed, t->outdated, t->lost, t->paused, t->stopped_in_bake,
         t->refreshed, t->drained, t->resumed, t->late, t->failed_late, t->restarted,
         t->slow_rollbacks, totals.fenced_copies, t->fenced_copies, t->compacted_answers,
-        t->failed_reads, t->repeated, t->queued, t->denied, t->left_down, t->joined, t->set_aside};
+        t->failed_reads, t->repeated, t->queued, t->denied, t->left_down, t->joined, t->set_aside,
+        t->failed_plans, t->recovered, t->unwritable, t->unreached, t->hanging};
 
     for (size_t i = 0; i < ARRAY_SIZE(counts); i++) {
         if (counts[i] == 0) {

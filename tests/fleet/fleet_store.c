@@ -1,6 +1,7 @@
 /* The store: all versions of the keys, and the records and turns of each group. Key number N is the
  * Nth letter. Hosts are in the order of their numbers. */
 #include "fleet.h"
+#include "proof_rules.h"
 
 const struct keyspace *store_now(const struct world *w)
 {
@@ -196,5 +197,19 @@ void store_put_version(struct world *w, unsigned mask, const uint8_t values[KEYS
         }
     }
     store_put(w, mask, values);
+    w->last_version = w->proof;
+    w->versioned_at = w->revision;
     totals.versions++;
+}
+
+void store_put_other_version(struct world *w)
+{
+    static char *const unchanged[] = {"app"};
+    struct version_proof next = {.plan = w->revision};
+    _cleanup_free_ char *text = nullptr;
+
+    proof_rules_inherit(&w->last_version, (struct texts){unchanged, 1}, &w->memory, &next);
+    text = version_proof_format(&next);
+    w->last_version = version_proof_parse(&w->memory, bytes_str(text), ++w->revision);
+    w->proof.revision = 0; /* the new record does not name the service */
 }

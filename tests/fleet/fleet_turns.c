@@ -83,6 +83,8 @@ void turns_heed(struct world *w, struct host *h, unsigned notices)
     if ((notices & (NOTICE_REST | NOTICE_ASK)) != 0) {
         rollout_host_wish(&t->rules, (notices & NOTICE_ASK) != 0 ? ROLLOUT_ASKS : ROLLOUT_RESTS,
             &c->values.wish, c->values.newest, c->values.kept);
+        t->versioned_at =
+            w->versioned_at <= c->values.newest->version.revision ? w->versioned_at : 0;
         t->view.revision = MAX(t->view.revision, c->values.newest->version.revision);
         t->waits_since_ms =
             t->waits_since_ms == 0 && (notices & NOTICE_ASK) != 0 ? w->now_ms : t->waits_since_ms;
@@ -154,6 +156,9 @@ static bool act(
         return false;
     } else if (s->action == ROLLOUT_GO_PAST) {
         totals.pasts++;
+        if (t->rules.pasts[s->past].revision < t->versioned_at) {
+            violate(w, "past: h%u moves on to values from before the last version", h->number);
+        }
         end_wait(t);
         *ret = (struct cycle_event){.kind = EVENT_PAST, .past = t->rules.pasts[s->past].inputs};
     } else if (s->action == ROLLOUT_RETRY) {

@@ -331,6 +331,10 @@ static void apply(struct world *w, struct host *h)
         values[k] = w->mistakes[earlier] == MISTAKE_NONE && below(w, 2) == 0 ? earlier : values[k];
     }
     store_put_version(w, mask, values);
+    if (below(w, 2) == 0) {
+        judge_progress(w, true);
+        store_put_other_version(w);
+    }
 }
 
 static void happen(struct world *w, enum happening event)
@@ -443,5 +447,6 @@ bool world_run(uint64_t seed, bool is_traced)
         (void)inputs_unref(h->machine.kept);
     }
     free(w->history);
+    arena_deinit(&w->memory);
     return !w->has_failed;
 }

@@ -22,6 +22,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     _cleanup_(plan_answers_deinit) struct plan_answers a = {0};
     _cleanup_tree_ struct tree proposal = {0};
     _cleanup_free_ char *text = NULL;
+    struct plan_wait wait = {0};
     size_t len = 0;
     FILE *out = open_memstream(&text, &len);
 
@@ -30,7 +31,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     add_host(&fleet, BYTES_LITERAL("{\"host\":\"b\"}\n" SERVICE));
     tree_add(&proposal, (struct tree_entry){.key = BYTES_LITERAL("/web/a")});
     a = plan_answers_expect(&fleet, &proposal, NULL);
-    (void)plan_answers_take(&a, "a", 1, bytes_make(data, size));
+    plan_wait_begin(&wait, plan_answers_hosts(&a), 0);
+    (void)plan_answers_take(&a, &wait, "a", 1, bytes_make(data, size));
     decree_assert(plan_answers_count_against(&a) > 0);
     plan_answers_print(&a, size % 2 == 0, out);
     (void)fclose(out);

@@ -91,6 +91,7 @@ static int ask_hosts(struct apply *a, struct texts defining)
                                        .running.author = a->record.author},
         .proposal = &a->change.writes,
         .wait_ms = PLAN_WAIT_MS,
+        .heeds_departures = true,
         .progress = &a->progress};
 
     request.question.groups = o->group != NULL ? (struct texts){(char **)&o->group, 1} : defining;
@@ -98,7 +99,8 @@ static int ask_hosts(struct apply *a, struct texts defining)
         return err_copy(&a->error, &a->lock_error);
     }
     apply_set_lease(a);
-    return a->answers.n_awaited > 0
+    apply_describe_asked_hosts(a);
+    return plan_answers_count_awaited(&a->answers) > 0
         ? plan_ask_in(&a->plan, &request, &a->answers, &no_diffs, &a->error)
         : 0;
 }

@@ -258,7 +258,7 @@ static int ask_host(struct change *c, const struct args *args, const char *host,
     q.question.marks = strbuf_cstr(&marks);
     answers = plan_answers_expect(&fleet, &none, NULL);
     plan_answers_expect_site(&answers, host, fleet_find(&fleet, host));
-    if (answers.n_awaited != 0) {
+    if (plan_answers_count_awaited(&answers) != 0) {
         r = plan_ask(c->cli->rpc, &q, &answers, &diffs, e);
     }
     if (r != 0) {

@@ -209,7 +209,7 @@ static int ask(struct plan *p, struct cli *cli, const struct args *args)
             "--diff: no host \"%s\" reads these keys; see decree hosts", q.question.diff_host);
     }
     rpc_catch_interrupts(cli->rpc);
-    return p->answers.n_awaited == 0 ? 0
+    return plan_answers_count_awaited(&p->answers) == 0 ? 0
                                      : plan_ask(cli->rpc, &q, &p->answers, &p->diffs, &p->error);
 }
 

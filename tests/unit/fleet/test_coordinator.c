@@ -170,7 +170,7 @@ static void look_for_departures(struct scenario *s)
 {
     host_table_for_each (h, s->c.all) {
         if (coordinator_misses(&s->c, h, s->now_ms) && s->habits[h - s->hosts] == IS_GONE) {
-            coordinator_take_presence(h, DEPARTURE_GONE);
+            coordinator_take_presence(h, DEPARTURE_GONE, s->now_ms);
         }
     }
 }

@@ -85,23 +85,28 @@ int presence_read(struct rpc *rpc, struct presence *hosts, size_t n, struct err 
     return 0;
 }
 
-void presence_name_awaited(const struct presence *hosts, size_t n)
+void presence_name_awaited(const json_t *hosts, enum awaited what)
 {
-    json_auto_t *names = json_array();
-    _cleanup_free_ char *text = NULL;
+    _cleanup_free_ char *names = names_brief(hosts);
+    const char *to_pause = json_array_size(hosts) == 1 ? names : "HOST";
 
-    for (const struct presence *p = hosts; p < hosts + n; p++) {
-        if (p->departure == DEPARTURE_NONE) {
-            json_array_append_new(names, text_json(p->host));
-        }
-    }
-    if (json_array_size(names) == 0) {
+    if (json_array_size(hosts) == 0) {
         return;
     }
-    text = names_brief(names);
     (void)fflush(stdout);
-    hint_printf(stderr,
-        "decree: waiting for an answer from %s. A dead host drops out within a "
-        "minute.\n" PAUSE_ADVICE,
-        text, json_array_size(names) == 1 ? text : "HOST");
+    switch (what) {
+    case AWAITED_ANSWER:
+        hint_printf(stderr,
+            "decree: waiting for an answer from %s. A dead host drops out within a "
+            "minute.\n" PAUSE_ADVICE,
+            names, to_pause);
+        break;
+    case AWAITED_EARLIER_CHANGE:
+        hint_printf(stderr, "decree: waiting for %s to finish an earlier change.\n" PAUSE_ADVICE,
+            names, to_pause);
+        break;
+    case AWAITED_CHECKS:
+        hint_printf(stderr, "decree: waiting for the checks on %s.\n", names);
+        break;
+    }
 }

@@ -24,7 +24,12 @@ struct presence {
 
 /* Outcomes as rpc_call. */
 int presence_read(struct rpc *rpc, struct presence *hosts, size_t n, struct err *reterr);
-/* Tells the operator for which of these hosts the command still waits, and how to go on. */
-void presence_name_awaited(const struct presence *hosts, size_t n);
+
+/* What the command expects of a host. */
+enum awaited { AWAITED_ANSWER, AWAITED_EARLIER_CHANGE, AWAITED_CHECKS };
+
+/* Tells the operator for which hosts the command still waits, and how to go on. `hosts` is an array
+ * of names. If it is empty, nothing is printed. */
+void presence_name_awaited(const json_t *hosts, enum awaited what);
 
 #endif
