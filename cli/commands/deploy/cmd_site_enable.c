@@ -17,33 +17,14 @@
 
 /* ---- the risks ---- */
 
-/* In each line of releases, the first that has fixed both holes. 3.4 has only one of the fixes. */
-static bool has_known_holes(const char *version)
+/* No release counts as safe, since further holes have been found in each release that was. */
+static void warn_of_holes(void)
 {
-    static const char *const fixed[] = {"3.5.33", "3.6.14", "3.7.1"};
-
-    for (size_t i = 0; i < ARRAY_SIZE(fixed); i++) {
-        if (strncmp(version, fixed[i], strlen("3.5.")) == 0) {
-            return strverscmp(version, fixed[i]) < 0;
-        }
-    }
-    return strverscmp(version, fixed[0]) < 0;
-}
-
-static void warn_of_holes(struct rpc *rpc)
-{
-    json_auto_t *status = NULL;
-
-    if (rpc_call(rpc, V3_READ, "/maintenance/status", json_object(), &status, NULL) != 0 ||
-        !has_known_holes(v3_text(status, "version"))) {
-        return;
-    }
     text_printf(stderr,
-        "warning: etcd %s has known holes in its permissions, through which other\n"
-        "clients can read or write the site too (CVE-2026-33343, GHSA-xg4h-6gfc-h4m8).\n"
-        "Upgrade to 3.5.33, 3.6.14 or 3.7.1. Until then, let only trusted machines\n"
-        "connect, and sign the site.\n",
-        v3_text(status, "version"));
+        "warning: holes in etcd's permissions are found again and again. Through such a\n"
+        "hole, one host or any other client could read the secrets of all groups, or write\n"
+        "services that run as root. Keep etcd up to date, and let only trusted machines\n"
+        "connect. Signing the site protects the hosts' files, but hides no secret.\n");
 }
 
 static void print_users(const char *heading, const json_t *users)
@@ -118,7 +99,7 @@ static int enable_on_etcd(
             users.readers);
         (void)fflush(stdout);
     }
-    warn_of_holes(cli->rpc);
+    warn_of_holes();
     if (!kind.has_etcd_role && !args_has(args, FLAG_YES)) {
         r = confirm(cli, reterr);
     }

@@ -28,7 +28,7 @@ class OptIn(EtcdCase):
         before = self.state()
         for words in ("apply", str(lab.site), "--yes"), ("group", "add", "web", "a"), ("hosts", "add", "a"), ("site", "freeze", "-m", "x"):
             self.assertIn("decree site enable", lab.run(*words, code=DENIED))
-        self.assertIn("add --yes", lab.run("site", "enable", code=2))
+        self.assertRegex(lab.run("site", "enable", code=2), "(?s)could read the secrets of all groups.*add --yes")
         self.assertEqual(at_terminal([*ROOT, "site", "enable"], lab.command_environment(), "n").returncode, 1)
         self.assertEqual(self.state(), before)
         self.assertEqual(at_terminal([*ROOT, "site", "enable"], lab.command_environment(), "y").returncode, 0)
