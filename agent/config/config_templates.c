@@ -5,8 +5,10 @@
 #include "config_loader.h"
 #include "crc32c.h"
 #include "key_inference.h"
+#include "lfs_pointer.h"
 #include "log.h"
 #include "path_clean.h"
+#include "saved_text.h"
 #include "service_impl.h"
 #include "service_job.h"
 #include "site_keys.h"
@@ -77,12 +79,14 @@ int loader_read(
     const struct config_text *file;
 
     if (l->bundle == NULL) {
+        const size_t start = ret->len;
         int rc = config_trust_check(&l->trust, path, reterr);
 
         if (rc < 0) {
             return rc;
         }
-        return file_read(path, size_max, ret, reterr);
+        rc = file_read(path, size_max, ret, reterr);
+        return rc < 0 ? rc : lfs_pointer_refuse(bytes_skip(strbuf_bytes(ret), start), path, reterr);
     }
     file = loader_find_text(l, path);
     if (file == NULL && find_similar(l, path) != NULL) {
@@ -163,6 +167,9 @@ static int parse(struct loading *x, struct template **ret, struct err *reterr)
     _cleanup_strbuf_ struct strbuf text = {0};
     int rc = loader_read(x->l, x->path, CONFIG_TEMPLATE_MAX, &text, reterr);
 
+    if (rc == 0 && x->l->bundle == nullptr) { /* the command has checked a site's templates */
+        rc = saved_text_check_template(strbuf_bytes(&text), x->path, reterr);
+    }
     if (rc == 0) {
         rc = template_parse_as(name, strbuf_bytes(&text), x->syntax, ret, reterr);
     }

@@ -8,6 +8,8 @@
 #include <openssl/pkcs12.h>
 #include <unistd.h>
 
+#define UTF8_MARK "\xef\xbb\xbf"
+
 enum encoding { UTF8, UTF16_LE, UTF16_BE };
 
 static enum encoding encoding_of(struct bytes b)
@@ -52,15 +54,22 @@ static bool append_utf16(struct strbuf *out, struct bytes saved, enum encoding e
     return is_intact;
 }
 
+struct bytes saved_text_without_mark(struct bytes saved)
+{
+    while (bytes_starts_with(saved, BYTES_LITERAL(UTF8_MARK))) {
+        saved = bytes_skip(saved, strlen(UTF8_MARK));
+    }
+    return saved;
+}
+
 /* A CR alone ends a line only in a text without LF. Elsewhere it may belong to a value. Files that
  * were joined with cat have a byte order mark at the start of a later line. */
 static void clean_lines(struct strbuf *s)
 {
-    const struct bytes mark = BYTES_LITERAL("\xef\xbb\xbf");
     bool has_lf = memchr(strbuf_cstr(s), '\n', s->len) != NULL;
     struct bytes rest = strbuf_bytes(s);
 
-    if (memchr(s->data, '\r', s->len) == NULL && memchr(s->data, mark.data[0], s->len) == NULL) {
+    if (memchr(s->data, '\r', s->len) == NULL && memchr(s->data, UTF8_MARK[0], s->len) == NULL) {
         return;
     }
     s->len = 0;
@@ -69,9 +78,7 @@ static void clean_lines(struct strbuf *s)
         struct bytes line = bytes_cut(&rest, has_lf ? '\n' : '\r');
         bool is_ended = line.len < before;
 
-        while (bytes_starts_with(line, mark)) {
-            line = bytes_skip(line, mark.len);
-        }
+        line = saved_text_without_mark(line);
         while (line.len > 0 && line.data[line.len - 1] == '\r') {
             line.len--;
         }
@@ -137,4 +144,19 @@ int saved_text_read_utf8(
         }
     }
     return 0;
+}
+
+int saved_text_check_template(struct bytes saved, const char *name, struct err *reterr)
+{
+    const enum encoding encoding = encoding_of(saved);
+    _cleanup_strbuf_ struct strbuf text = {};
+
+    /* Binary data may begin as UTF-16 does. */
+    if (encoding == UTF8 || !append_utf16(&text, saved, encoding)) {
+        return 0;
+    }
+    return err_set(reterr, -EINVAL,
+        "%s:1: this template is UTF-16, so nothing in it would be replaced; save it as UTF-8. "
+        "'copy' takes a file as it is",
+        name);
 }

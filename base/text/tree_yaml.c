@@ -4,11 +4,13 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <fnmatch.h>
 #include <yaml.h>
 
 #include "base64.h"
 #include "log.h"
 #include "numbering.h"
+#include "saved_text.h"
 #include "shape.h"
 #include "yaml_nodes.h"
 #include "yaml_number.h"
@@ -318,7 +320,7 @@ static const char *walk(struct reader *r, const struct ynode *node, int depth)
     return NULL;
 }
 
-static int read_text(struct reader r, struct bytes text, const char *name, struct err *reterr)
+static int read_document(struct reader r, struct bytes text, const char *name, struct err *reterr)
 {
     const struct ynode_rules rules = {
         r.is_exact, r.shaping != NULL ? 2 * TREE_NODES_PER_VALUE * (r.shaping->n_max + 1) : 0};
@@ -340,6 +342,74 @@ static int read_text(struct reader r, struct bytes text, const char *name, struc
             name, r.respelled_line);
     }
     return wrong != NULL ? err_set(reterr, -EINVAL, "%s:%u: %s", name, r.line, wrong) : rc;
+}
+
+/* ---- texts in other formats ---- */
+
+/* Returns the first line that is neither empty nor a comment, as a part of the text. */
+static struct bytes first_statement(struct bytes rest)
+{
+    while (rest.len > 0) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+        const size_t indent = strspn((const char *)line.data, " \t");
+
+        if (indent < line.len && line.data[indent] != '#') {
+            return bytes_skip(line, indent);
+        }
+    }
+    return rest;
+}
+
+static bool is_assignment(struct bytes line)
+{
+    size_t n = 0;
+
+    if (bytes_starts_with(line, BYTES_LITERAL("export "))) {
+        line = bytes_skip(line, strlen("export "));
+    }
+    while (n < line.len && (isalnum(line.data[n]) || line.data[n] == '_')) {
+        n++;
+    }
+    return n > 0 && n < line.len && line.data[n] == '=';
+}
+
+/* Returns -EINVAL with the name of the format, or 0 if the text has no known other format. */
+static int refuse_other_format(struct bytes saved, const char *name, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf text = {};
+    struct bytes all, line;
+    const char *cause;
+
+    if (saved_text_decode(saved, name, &text, nullptr) < 0) {
+        return 0;
+    }
+    all = bytes_str(strbuf_cstr(&text));
+    line = first_statement(all);
+    if (is_assignment(line)) {
+        cause = "this is a .env file, and Decree reads YAML or JSON; write each NAME=VALUE as "
+                "NAME: 'VALUE'";
+    } else if (bytes_starts_with(line, BYTES_LITERAL("```"))) {
+        cause = "this is a code block of Markdown; remove the lines with ```";
+    } else {
+        return 0;
+    }
+    if (reterr != nullptr) {
+        err_clear(reterr);
+    }
+    return err_set(reterr, -EINVAL, "%s:%zu: %s", name,
+        saved_text_line(all, (size_t)(line.data - all.data)), cause);
+}
+
+/* `A=b: c` is valid YAML, as is `cn=admin: yes`. So only the name of such a file can tell. */
+static int read_text(struct reader r, struct bytes text, const char *name, struct err *reterr)
+{
+    const bool is_named_env = fnmatch("*.env", name, 0) == 0 || strstr(name, ".env.") != nullptr;
+    const int rc = read_document(r, text, name, reterr);
+
+    if (rc == -EINVAL || (rc == 0 && is_named_env)) {
+        return refuse_other_format(text, name, reterr) < 0 ? -EINVAL : rc;
+    }
+    return rc;
 }
 
 int tree_yaml_read(struct tree *t, struct bytes text, const char *name,

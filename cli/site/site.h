@@ -261,6 +261,8 @@ int site_check_blanks(const struct tree *values, struct bytes marks, struct err 
 
 /* ---- site_directory.c ---- */
 
+/* Returns whether the path lies below GROUP/templates. */
+bool site_is_template(const char *path);
 /* Fills `files`. Names the files that it leaves out on standard error. */
 int site_read_directory(struct site *s, const char *path, struct err *reterr);
 

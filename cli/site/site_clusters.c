@@ -4,6 +4,8 @@
 #include <errno.h>
 
 #include "encrypted.h"
+#include "lfs_pointer.h"
+#include "saved_text.h"
 #include "site.h"
 
 /* The caller's. */
@@ -34,7 +36,7 @@ static char *cluster_of(const struct tree_entry *file)
     return xstrndup(path, (size_t)(strrchr(path, '.') - path));
 }
 
-/* A misspelt file would leave its cluster with the values of values.yaml. */
+/* Only a new site is checked so. A stored version may have such files, and must still roll back. */
 static int check_files(const struct site *s, const struct str_list *listed, struct err *reterr)
 {
     for (size_t i = 0; i < s->files.n; i++) {
@@ -42,9 +44,16 @@ static int check_files(const struct site *s, const struct str_list *listed, stru
         const char *path = (const char *)file->key.data;
         _cleanup_free_ char *name = cluster_of(file);
 
+        if (lfs_pointer_refuse(file->value, path, reterr) < 0) {
+            return -EINVAL;
+        }
+        if (site_is_template(path) && saved_text_check_template(file->value, path, reterr) < 0) {
+            return -EINVAL;
+        }
         if (site_is_values_file(path) && encrypted_refuse(file->value, path, reterr) < 0) {
             return -EINVAL;
         }
+        /* A misspelt file would leave its cluster with the values of values.yaml. */
         if (name != NULL && !is_listed(listed, name)) {
             return err_set(reterr, -EINVAL,
                 "%s: " SITE_CONF_FILE " lists no cluster %s; rename the file, or add the name to "

@@ -13,6 +13,7 @@
 #include "file.h"
 #include "file_hosts.h"
 #include "link_mark.h"
+#include "saved_text.h"
 #include "set_names.h"
 #include "site.h"
 #include "stray_files.h"
@@ -122,10 +123,16 @@ static bool hides_files(const FTSENT *e)
         e->fts_info != FTS_F && (stat(e->fts_path, &st) < 0 || S_ISDIR(st.st_mode));
 }
 
+bool site_is_template(const char *path)
+{
+    return fnmatch("*/templates/*", path, FNM_PATHNAME | FNM_LEADING_DIR) == 0;
+}
+
 static int take_file(struct reading *r, const FTSENT *e, struct err *reterr)
 {
     const char *path = e->fts_path + r->top_len;
     _cleanup_strbuf_ struct strbuf text = {0};
+    struct bytes contents;
     uint64_t size;
 
     if (e->fts_info != FTS_F) {
@@ -156,8 +163,12 @@ static int take_file(struct reading *r, const FTSENT *e, struct err *reterr)
     if (file_read(e->fts_path, SITE_LARGE_GROUP_BYTES_MAX, &text, reterr) < 0) {
         return -EINVAL;
     }
-    tree_add(
-        &r->site->files, (struct tree_entry){.key = bytes_str(path), .value = strbuf_bytes(&text)});
+    contents = strbuf_bytes(&text);
+    /* Editors hide the mark, and programs take it for a part of the first word. */
+    if (site_is_template(path)) {
+        contents = saved_text_without_mark(contents);
+    }
+    tree_add(&r->site->files, (struct tree_entry){.key = bytes_str(path), .value = contents});
     return 0;
 }
 

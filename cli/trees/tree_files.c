@@ -11,6 +11,7 @@
 #include "commands.h"
 #include "encrypted.h"
 #include "file.h"
+#include "lfs_pointer.h"
 #include "stray_files.h"
 #include "table.h"
 #include "tree_text.h"
@@ -59,6 +60,9 @@ static int read_entry(struct tree *t, int dir_fd, const char *key, int depth, st
     r = file_read_fd(fd, INPUT_BYTES_MAX, &value);
     if (r < 0) {
         return text_refuse_key(reterr, bytes_str(key), strerror(-r));
+    }
+    if (lfs_pointer_refuse(strbuf_bytes(&value), key, reterr) < 0) {
+        return -EINVAL;
     }
     tree_add(t, (struct tree_entry){.key = bytes_str(key), .value = strbuf_bytes(&value)});
     return 0;
@@ -109,6 +113,9 @@ static int read_text(
     const struct tree_shaping shaping = {shapes, SHAPED_VALUES_MAX, INPUT_BYTES_MAX};
     int r;
 
+    if (lfs_pointer_refuse(text, name, reterr) < 0) {
+        return -EINVAL;
+    }
     if (shapes == NULL) {
         return tree_text_read(ret, text, name, reterr);
     }

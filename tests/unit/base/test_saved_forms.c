@@ -173,7 +173,8 @@ TEST(saved_forms, of_confds_values)
     expect(read_values, "[010, -0x1F, 1e3, 1.10, 1_0, -.05, '010', 1.2.3, 08, !!str on]",
         "/0=8|/1=-31|/2=1000|/3=1.1|/4=10|/5=-0.05|/6=010|/7=1.2.3|/8=8|/9=on|");
     expect(read_values, "a:\2\nb: ''", "/b=|");
-    expect(read_values, "A=1\nB=2", "f:1: this is a value without a name");
+    expect(read_values, "A=1\nB=2", "f:1: this is a .env file");
+    expect(read_values, "just words", "f:1: this is a value without a name");
     expect(read_values, "<<: 1", "f:1: << needs a map");
 }
 

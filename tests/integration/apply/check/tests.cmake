@@ -1,3 +1,4 @@
+decree_integration_test(disguised_files)
 decree_integration_test(site_check)
 decree_integration_test(site_messages)
 decree_integration_test(site_references)
