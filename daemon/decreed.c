@@ -11,6 +11,8 @@
 
 #include "alloc.h"
 #include "file.h"
+#include "first_options.h"
+#include "founding.h"
 #include "heap.h"
 #include "installed_join.h"
 #include "joining.h"
@@ -57,6 +59,25 @@ static int unit_condition(char **argv)
 
     log_set_level(LOG_LEVEL_ERROR);
     return options_read(&o, FOR_BOTH, 1, argv, &e) == 0 && unit_is_unwanted(&o);
+}
+
+/* For ExecStartPost= of the store's unit. */
+static int note_start(char **argv)
+{
+    _cleanup_(options_deinit) struct options o = {};
+    _cleanup_close_ int fd = -1;
+    int code;
+
+    log_set_level(LOG_LEVEL_ERROR); /* the store has logged the warnings about its options */
+    code = options_begin(&o, FOR_BOTH, "decreed", 1, argv);
+    if (code != OPTIONS_RUN) {
+        return code;
+    }
+    if (!unit_is_unwanted(&o)) {
+        fd = founding_note_open(&o);
+        founding_note_write(fd);
+    }
+    return 0;
 }
 
 /* The agent beside a member has no socket, so it needs the member's certificate. */
@@ -251,6 +272,12 @@ int main(int argc, char **argv)
     }
     if (argc > 1 && strcmp(argv[1], "unit-condition") == 0) {
         return unit_condition(argv);
+    }
+    if (argc == 2 && strcmp(argv[1], FOUNDING_NOTE_WORD) == 0) {
+        return note_start(argv);
+    }
+    if (argc == 3 && strcmp(argv[1], FIRST_OPTIONS_WORD) == 0) {
+        return first_options_main(argv[2]);
     }
     /* A closed terminal and log rotation send SIGHUP. It ends neither this process nor its
      * children, at no moment of their start. The agent reads its configuration again, the store its

@@ -2,12 +2,8 @@
  * value keeps its place: a repeated command leaves the same bytes. */
 #include "join_flags.h"
 
-#include <errno.h>
-#include <fcntl.h>
-
-#include "file.h"
+#include "conf_file.h"
 #include "ini_file.h"
-#include "saved_text.h"
 
 /* As in the file. */
 static const char *key_of(enum option_id id)
@@ -72,18 +68,6 @@ static enum line_kind compare(const struct options *o, const char *line, enum op
         : LINE_DIFFERS;
 }
 
-static int read_text(const struct options *o, struct strbuf *out, struct err *reterr)
-{
-    const char *path = option_config_file(o);
-    _cleanup_strbuf_ struct strbuf saved = {0};
-    int rc = access(path, F_OK) == 0 ? file_read(path, INI_BYTES_MAX, &saved, reterr) : 0;
-
-    if (rc != 0) {
-        return rc;
-    }
-    return saved_text_read_utf8(strbuf_bytes(&saved), path, out, reterr);
-}
-
 bool join_flags_change(const struct join_flags *f, enum option_id id)
 {
     _cleanup_strbuf_ struct strbuf text = {0};
@@ -95,7 +79,7 @@ bool join_flags_change(const struct join_flags *f, enum option_id id)
     if (!is_wanted(f, id)) {
         return false;
     }
-    (void)read_text(f->o, &text, NULL);
+    (void)conf_file_read(option_config_file(f->o), &text, NULL);
     lines = strbuf_take_cstr(&text);
     for (char *rest = lines; rest != NULL;) {
         enum line_kind kind = compare(f->o, strsep(&rest, "\n"), id);
@@ -128,30 +112,11 @@ static bool is_overruled(const struct join_flags *f, const char *line)
     return compare(f->o, line, OPT_JOIN) != LINE_OF_OTHER_OPTION;
 }
 
-/* The file may be a link. */
-static int write_text(const struct options *o, struct bytes text, struct err *reterr)
-{
-    _cleanup_free_ char *real = realpath(option_config_file(o), NULL);
-    _cleanup_free_ char *dir = xstrdup(real != NULL ? real : option_config_file(o));
-    _cleanup_close_ int fd = -1;
-    char *slash = strrchr(dir, '/');
-    struct stat st = {.st_mode = 0644};
-
-    (void)stat(dir, &st);
-    *slash = '\0';
-    fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) {
-        return err_because(reterr, -errno, "cannot open %s", dir);
-    }
-    return file_replace_at(
-        fd, slash + 1, text, &(struct file_attrs){st.st_mode & 0777, st.st_uid, st.st_gid}, reterr);
-}
-
 int join_flags_save(const struct join_flags *f, struct err *reterr)
 {
     _cleanup_strbuf_ struct strbuf old = {0}, new = {0};
     _cleanup_free_ char *lines = NULL;
-    int rc = read_text(f->o, &old, reterr);
+    int rc = conf_file_read(option_config_file(f->o), &old, reterr);
 
     if (rc < 0) {
         return rc;
@@ -174,5 +139,5 @@ int join_flags_save(const struct join_flags *f, struct err *reterr)
     }
     return bytes_eq(strbuf_bytes(&old), strbuf_bytes(&new))
         ? 0
-        : write_text(f->o, strbuf_bytes(&new), reterr);
+        : conf_file_write(option_config_file(f->o), strbuf_bytes(&new), reterr);
 }

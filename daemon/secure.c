@@ -20,6 +20,7 @@
 #include "authority.h"
 #include "clock.h"
 #include "file.h"
+#include "founding.h"
 #include "host_names.h"
 #include "log.h"
 #include "offline.h"
@@ -522,21 +523,6 @@ static int check_same_place(const struct secure *s, const char *data_dir, struct
               data_dir, join_member_id(facts.name));
 }
 
-/* A host that has lost its data must not found a cluster: its agent would render files without
- * keys. */
-static int check_has_data(const struct secure *s, const char *data_dir, struct err *reterr)
-{
-    bool may_found = strcmp(option_string(s->o, OPT_INITIAL_CLUSTER_STATE), "new") == 0;
-
-    return may_found || wal_disk_check(data_dir, NULL) != 0
-        ? 0
-        : err_set(reterr, DECREE_EINVALID_CONFIG,
-              "the data of this member is missing in %s. Mount its disk, run decree member replace "
-              "on another member, or restore a backup. For a new cluster without keys, remove "
-              "initial-cluster-state (%s)",
-              data_dir, option_origin(s->o, OPT_INITIAL_CLUSTER_STATE));
-}
-
 /* ---- life ---- */
 
 int secure_new(const struct options *o, const struct addresses *a, struct store_tls *tls,
@@ -558,7 +544,7 @@ int secure_new(const struct options *o, const struct addresses *a, struct store_
     s->initial_cluster = file_load(s->dir, CREDENTIALS_CLUSTER);
     root = file_load(s->dir, CREDENTIALS_CA);
     (void)cert_read(root, &s->ca);
-    rc = rc == 0 && s->initial_cluster == NULL ? check_has_data(s, data_dir, reterr) : rc;
+    rc = rc == 0 && s->initial_cluster == NULL ? founding_check_data(o, data_dir, reterr) : rc;
     rc = rc == 0 && s->initial_cluster != NULL ? check_same_place(s, data_dir, reterr) : rc;
     return rc == 0 && s->initial_cluster != NULL ? store_tls_open_own(tls, o, s->dir, reterr) : rc;
 }

@@ -16,6 +16,7 @@
 #include "api.h"
 #include "before_sleep.h"
 #include "file.h"
+#include "founding.h"
 #include "heap.h"
 #include "kept_sockets.h"
 #include "listen_urls.h"
@@ -173,8 +174,7 @@ static struct node_options node_options_of(struct store_process *p, const char *
         .data_dir = data_dir,
         .initial_cluster = o->values[OPT_INITIAL_CLUSTER],
         .initial_cluster_token = o->values[OPT_INITIAL_CLUSTER_TOKEN],
-        .initial_cluster_existing =
-            strcmp(option_string(o, OPT_INITIAL_CLUSTER_STATE), "existing") == 0,
+        .initial_cluster_existing = founding_is_forbidden(o),
         .force_new_cluster = option_flag(o, OPT_FORCE_NEW_CLUSTER),
         .initial_advertise_peer_urls = a->peer_urls.items,
         .n_initial_advertise_peer_urls = a->peer_urls.n,
@@ -218,6 +218,12 @@ static int check_no_etcd_beside(const struct options *o, const char *data_dir, s
         etcds, data_dir);
 }
 
+/* Such a member asks the other founders if its data is missing. */
+static bool has_other_founders(const struct options *o)
+{
+    return strchr(option_string(o, OPT_INITIAL_CLUSTER), ',') != nullptr;
+}
+
 static int check_node(struct store_process *p, const char *data_dir, struct err *reterr)
 {
     struct node_options options = node_options_of(p, data_dir);
@@ -230,6 +236,8 @@ static int check_node(struct store_process *p, const char *data_dir, struct err 
     if (option_flag(p->o, OPT_SECURE)) { /* secure_new finds the other members */
         options.initial_cluster = NULL;
         options.initial_cluster_existing = false;
+    } else if (rc == 0 && founding_is_noted(p->o) && !has_other_founders(p->o)) {
+        rc = founding_check_data(p->o, data_dir, reterr);
     }
     return rc < 0 ? rc : node_check(&options, reterr);
 }
@@ -384,6 +392,7 @@ static int start(
     struct store_process *p, const struct options *o, int checked_fd, struct err *reterr)
 {
     _cleanup_free_ char *data_dir = option_data_dir(o);
+    _cleanup_close_ int note_fd = founding_note_open(o);
     int rc = kept_sockets_receive(o, reterr);
 
     if (rc == 0) {
@@ -413,6 +422,7 @@ static int start(
         rc = open_node(p, data_dir, reterr);
     }
     if (rc == 0) {
+        founding_note_write(note_fd);
         before_sleep_start(&p->before_sleep, &p->loop, before_sleep, p);
         uv_update_time(&p->loop);
         p->ready_by_ms = uv_now(&p->loop) + READY_WAIT_MS;

@@ -10,6 +10,7 @@ file(INSTALL ${units} DESTINATION "${prefix}/lib/systemd/system")
 foreach(unit IN LISTS units)
     file(READ "${unit}" text)
     string(REPLACE "=/usr/" "=${escaped}/" text "${text}")
+    string(REPLACE "=-+/usr/" "=-+${escaped}/" text "${text}")
     # In a list of paths, only quotes protect a blank.
     string(REGEX REPLACE "-/usr/((s?bin|lib)/[a-z-]+)" "\"-${unquoted}/\\1\"" text "${text}")
     cmake_path(GET unit FILENAME name)

@@ -151,6 +151,7 @@ make_room() {
 # The agent's other files stay, above all the originals of the files that it has replaced.
 set_aside() {
     [ ! -e $conf ] || sed -i '/^role *=/d; /^initial-cluster-state *=/d' $conf
+    rm -f /etc/decree/store-started
     for old in /var/lib/decree-agent/credentials /var/lib/decree; do
         [ ! -e $old ] || mv -T --backup=numbered $old $old.old
     done
@@ -191,7 +192,6 @@ take_services() {
 found() { # name, group
     sed -i '/^role = agent$/d' $conf
     systemctl restart decreed || { journalctl -u decreed -n 5 -o cat; false; }
-    [ -n "$(option initial-cluster-state)" ] || set_option initial-cluster-state existing
     take_services
     retry 60 decree hosts show "$1"
     # A new store offers a token for further members in its log.

@@ -22,6 +22,7 @@ class Installed(unittest.TestCase):
         self.assertEqual(len(units), 5 + len(list(self.prefix.glob("sbin/decree-*"))))
         for unit in units:
             self.assertRegex(unit.read_text(), "ExecStart=" + re.escape(str(self.prefix.parent)))
+            self.assertNotRegex(unit.read_text(), "(?m)^Exec[A-Za-z]*=[-+]*/usr/")
         subprocess.run(["systemd-analyze", "verify", "--man=no", *units], check=True)
 
     def test_the_installed_programs_do_the_main_job(self):

@@ -82,11 +82,11 @@ class Packages(unittest.TestCase):
                      "consul-template -once -template /etc/b.tpl:/etc/b; grep /root /etc/b")
             said = host.run(f"unshare -m sh -ec 'mount -t tmpfs none /run; dpkg -i {BOTH}'")
             self.assertIn("was not started", said.stdout + said.stderr)
-            self.assertIn("initial-cluster-state = existing", said.stdout + said.stderr)
             host.run("systemd-run --socket-property=ListenStream=0.0.0.0:2379 true")
             self.assertIn("not ready", host.run(f"dpkg -i {BOTH}").stderr)
             host.run("echo listen-client-urls = https://0.0.0.0:3379 >>/etc/decree/decree.conf;"
                      "systemctl restart decreed; decree status")
+            self.refuses_to_start_without_data(host)
 
     def test_a_join_starts_no_member_of_the_time_before_a_restore(self):
         with Host("a") as a, Host("b") as b:
@@ -134,7 +134,7 @@ class Packages(unittest.TestCase):
             self.refused(b, ended, "has not joined")
             self.check_join_hides_root(b, member)
             self.assertEqual(b.show("decreed", "MainPID"), pid)
-            b.run(f"sed -i /^initial-cluster-state/d /etc/decree/decree.conf; {member} --name second")
+            b.run(f"{member} --name second")
             self.assertIn("has joined before", b.run(f"systemctl stop decreed; {member}").stdout)
             until(LIMIT_S, "both are ok", lambda: a.run("decree status", check=False).returncode == 0, 0.1)
             self.assertIn("second", a.run("decree status").stdout)

@@ -49,7 +49,7 @@ class Portable(unittest.TestCase):
                 host.copy(first, "/tmp/1/")
                 host.copy(second, "/tmp/2/")
                 host.run(install % 1)
-            a.run("grep '^initial-cluster-state = existing' /etc/decree/decree.conf; /usr/lib/decree/setup decree-dns;"
+            a.run("test -s /etc/decree/store-started; /usr/lib/decree/setup decree-dns;"
                   "test -e /etc/decree/decree-dns.conf; systemctl is-active decree-backup.timer; decree backup save")
             self.assertIn("also after a reboot", b.run(join_command(a, "--agent --group web")).stdout)
             a.run(SITE + APPLY % "hello")

@@ -66,7 +66,7 @@ class Tarball(unittest.TestCase):
 
     def check_bare_root(self, suite):
         sh = self.enter(suite)
-        self.assertRegex(sh(INSTALL), "was not started.*\n.*initial-cluster-state = existing")
+        self.assertRegex(sh(INSTALL), "was not started")
         self.assertEqual(sh("grep -r /usr/share/ /usr/local/share/man", run).returncode, 1)
         sh("rm -r /tmp/decree-*; printf 'name = web1\\nservices-from-store = yes\\n' >>/etc/decree/decree.conf")
         of_host = sh("ldd /usr/local/bin/* /usr/local/sbin/* | grep '=>' | grep -v /usr/local/ | cut -d. -f1").split()
@@ -133,7 +133,7 @@ class Tarball(unittest.TestCase):
             for host in a, b:
                 host.copy(self.tarball, "/tmp/")
                 host.run(INSTALL + " decree-dns")
-            a.run("grep '^initial-cluster-state = existing' /etc/decree/decree.conf")
+            a.run("test -s /etc/decree/store-started")
             join = a.run(PATH + "decree token create --agent --group web | grep -o 'decreed .*--join .*'").stdout
             self.assertIn("also after a reboot", b.run(PATH + join).stdout)
             until(60, "the agent reports", lambda: "ok" in a.run(PATH + "decree hosts b", check=False).stdout, 0.1)
@@ -167,7 +167,7 @@ class Tarball(unittest.TestCase):
             host.run(interrupt + "; rm /usr/local/lib/systemd/system/decreed.service; ./decree-*/install --remove")
             host.run("test ! -e /usr/local/lib/decree; systemctl mask decree-backup.timer")
             host.run(interrupt + "; ./decree-*/install; systemctl is-active decreed; systemctl is-enabled decreed-agent")
-            host.run("grep '^initial-cluster-state = existing' /etc/decree/decree.conf")
+            host.run("test -s /etc/decree/store-started")
 
     def test_a_host_changes_to_the_packages_and_back(self):
         install = f"{packages_lab.APT} install {packages_lab.BOTH}"

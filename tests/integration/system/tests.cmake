@@ -1,4 +1,7 @@
 decree_integration_test(downgrade LONG NEEDS decreed-trial TIMEOUT 1800) # builds the previous release
+decree_integration_test(first_installation LONG PLAIN programs TIMEOUT 900)
+set_property(TEST integration/first_installation APPEND PROPERTY ENVIRONMENT DECREE_RELEASE_BIN=${plain_bin})
+decree_integration_test(first_options)
 decree_integration_test(install_histories RELEASE programs TIMEOUT 1800)
 decree_integration_test(install_hosts RELEASE programs TIMEOUT 1800)
 decree_integration_test(skips)
