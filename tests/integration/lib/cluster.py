@@ -33,6 +33,9 @@ import time
 
 TOP = os.path.abspath(os.path.join(os.path.dirname(__file__), "..", "..", ".."))
 
+# With this variable, `decree apply` takes itself for a job. A test that plays a job sets it again.
+os.environ.pop("CI", None)
+
 
 def program(name):
     """The path of a program of the build under test."""
