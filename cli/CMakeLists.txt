@@ -49,7 +49,8 @@ cli_sources(checks
     site_braces.c site_check.c site_jobs.c site_layers.c site_lint.c site_message.c site_missing_keys.c site_preview.c
     site_typos.c site_undecided.c skipped_times.c)
 cli_sources(versions
-    checkout.c hidden_changes.c line_merge.c list_diff.c masked_diff.c outcomes.c public_twins.c read_role.c site_diff.c site_difference.c
+    checkout.c checkout_extract.c checkout_signers.c export_note.c git_call.c git_history.c
+    hidden_changes.c line_merge.c list_diff.c masked_diff.c outcomes.c public_twins.c read_role.c site_diff.c site_difference.c
     site_pack.c site_undo.c version_lookup.c versions.c)
 cli_sources(plans
     drift_rows.c failed_checks.c open_plan.c plan_answers.c plan_ask.c plan_lease.c plan_queue.c
@@ -65,7 +66,7 @@ cli_sources(apply
     apply_grants.c apply_hosts.c apply_newcomers.c apply_order.c apply_parts.c apply_plan.c apply_plan_verdict.c
     apply_aftermath.c apply_preview.c
     apply_proof.c apply_proposed.c apply_publish.c apply_question.c apply_remark.c apply_remedies.c apply_report.c apply_result.c apply_rollback.c
-    apply_rollouts.c apply_run.c apply_setups.c apply_signature.c apply_state.c apply_steps.c apply_stop.c
+    apply_rollouts.c apply_run.c apply_seen.c apply_setups.c apply_signature.c apply_state.c apply_steps.c apply_stop.c
     apply_stops.c apply_turns.c apply_untested.c apply_waves.c change_rows.c gate.c group_conflicts.c lockout.c login_files.c role_edits.c
     turn_rows.c value_origins.c)
 cli_sources(cluster

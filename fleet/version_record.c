@@ -15,6 +15,15 @@ static void read_secrets(struct arena *a, const json_t *list, struct version_rec
     }
 }
 
+static void read_settled(struct arena *a, const json_t *list, struct version_record *v)
+{
+    v->n_settled = json_array_size(list);
+    v->settled = arena_calloc(a, v->n_settled + 1, sizeof(*v->settled));
+    for (size_t i = 0; i < v->n_settled; i++) {
+        v->settled[i] = json_integer_value(json_array_get(list, i));
+    }
+}
+
 struct version_record version_record_parse(struct arena *a, struct bytes text)
 {
     json_auto_t *json = json_of_text(text);
@@ -38,7 +47,9 @@ struct version_record version_record_parse(struct arena *a, struct bytes text)
         .secret_shapes = field_bytes(a, json, "secret_shapes"),
         .checkout = {field_text(a, json, "commit"), field_text(a, json, "ancestors"),
             field_flag(json, "uncommitted"), field_count(json, "commit_time"),
-            .tree = field_text(a, json, "tree")},
+            .tree = field_text(a, json, "tree"), .place = field_text(a, json, "place"),
+            .is_job = field_flag(json, "job")},
+        .file_ids = field_texts(a, json, "file_ids"),
         .statement = field_text(a, json, "statement"),
         .signer = field_text(a, json, "signer"),
         .left = field_count(json, "left"),
@@ -49,6 +60,7 @@ struct version_record version_record_parse(struct arena *a, struct bytes text)
         .is_spent = field_flag(json, "spent")};
 
     read_secrets(a, json_object_get(json, "secrets"), &v);
+    read_settled(a, json_object_get(json, "settled"), &v);
     return v;
 }
 
@@ -63,6 +75,16 @@ static json_t *secrets_json(const struct version_record *v)
         field_set_flag(secret, "left", s->has_left);
         field_set_text(secret, "digest", s->digest);
         (void)json_array_append_new(list, secret);
+    }
+    return list;
+}
+
+static json_t *settled_json(const struct version_record *v)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < v->n_settled; i++) {
+        (void)json_array_append_new(list, json_integer(v->settled[i]));
     }
     return list;
 }
@@ -109,6 +131,12 @@ char *version_record_format(const struct version_record *v)
         field_set_text(json, "statement", v->statement);
         field_set_text(json, "ancestors", v->checkout.ancestors);
         field_set_count(json, "commit_time", v->checkout.time_s);
+        field_set_text(json, "place", v->checkout.place);
+        field_set_flag(json, "job", v->checkout.is_job);
+        field_set_texts(json, "file_ids", v->file_ids);
+    }
+    if (v->number != 0 && v->n_settled > 0) {
+        (void)json_object_set_new(json, "settled", settled_json(v));
     }
     if (v->number != 0 && v->secret_shapes.len > 0) {
         (void)json_object_set_new(json, "secret_shapes", bytes_json(v->secret_shapes));

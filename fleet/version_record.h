@@ -20,14 +20,16 @@ struct version_secret {
     const char *digest;
 };
 
-/* The commit of git from which a site is applied. */
+/* The directory and the commit of git from which a site is applied. */
 struct checkout {
     const char *commit;
     const char *ancestors; /* the first digits of each earlier commit, each after a space */
     bool has_changes;      /* the site differs from the commit */
     int64_t time_s;        /* the time of the commit, since 1970; 0 if it is unknown */
     const char *subject;   /* the subject of the commit; it is not stored, and may be NULL */
-    const char *tree; /* the id that git has for the directory of the site; may be "" or NULL */
+    const char *tree;  /* the id that git has for the directory of the site; may be "" or NULL */
+    const char *place; /* HOST:PATH of the directory; "" up to release 0.9.0 */
+    bool is_job;       /* the command has run in a job of CI */
 };
 
 struct version_record {
@@ -52,6 +54,11 @@ struct version_record {
     /* Services kept on the hosts, although an earlier directory already lacked them. */
     struct texts kept_services;
     bool names_services; /* the stored record has the field "services"; the reader fills this */
+    /* "ID PATH" for its first changed files, with the id that git gives the file; may be empty. */
+    struct texts file_ids;
+    int64_t
+        *settled; /* these rollbacks no longer guard against a return of what they have undone */
+    size_t n_settled;
     struct version_secret *secrets;
     size_t n_secrets;
     struct bytes secret_shapes; /* packed (shape.h); empty if the secrets are only texts */

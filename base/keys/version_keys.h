@@ -7,6 +7,8 @@
  *     VERSIONS_REPLACED NUMBER   the secrets and puts that it has replaced, as a packed tree. Each
  *                                value is sealed for the members (store/api/v3/seal_calls.c).
  *                                A large tree lies in NUMBER/DIGEST/N, and this key has the digest
+ *     VERSIONS_SEEN NUMBER/ID    the record of an apply that has found this version unchanged. Each
+ *                                directory has an ID (cli/apply/apply_seen.c)
  *     VERSIONS_UNWRITTEN TIME    the record of an apply that has written nothing, or still runs
  *     VERSIONS_RESTARTS TIME     the same for `decree restart`
  *     VERSIONS_REPORTS TIME …    the diff of each record, and its results (fleet/apply_report.h)
@@ -28,6 +30,7 @@
 #define VERSIONS_PARTS SITE_VERSIONS "parts/"
 #define VERSIONS_OUTCOMES SITE_VERSIONS "outcomes/"
 #define VERSIONS_REPLACED SITE_VERSIONS "replaced/"
+#define VERSIONS_SEEN SITE_VERSIONS "seen/"
 #define VERSIONS_UNWRITTEN SITE_VERSIONS "unwritten/"
 #define VERSIONS_RESTARTS SITE_VERSIONS "restarts/"
 #define VERSIONS_DRY_RUN SITE_VERSIONS "dry-run" /* the hosts and services of its failed checks */

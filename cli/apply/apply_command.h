@@ -16,7 +16,7 @@ int apply_command_run(struct cli *cli, const struct args *args, enum apply_kind 
 #define DIRECTORY_FLAGS                                                                            \
     FLAG(PRUNE_SITE), FLAG(SECRETS_FROM), FLAG(MESSAGE), FLAG(REMOVE_FILES),                       \
         FLAG(REVERT_ON_REFUSAL), FLAG(REPAIR), FLAG(MAX_FAILURES), FLAG(WAVES), FLAG(BAKE),        \
-        FLAG(GATE_INTERVAL), FLAG(IGNORE_FREEZE), FLAG(RESTORE_SIGNER)
+        FLAG(GATE_INTERVAL), FLAG(IGNORE_FREEZE), FLAG(RESTORE_SIGNER), FLAG(BASE)
 
 #define STRICT_ON_HOSTS                                                                            \
     {FLAG_STRICT, "fail if any host is silent, paused or broken, or any other service fails"}

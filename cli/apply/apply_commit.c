@@ -153,18 +153,21 @@ static bool must_seal(const struct apply *a)
     return a->change.replaced.n > 0 && !a->commit.has_sealed;
 }
 
-/* Adds the values replaced by this version, and deletes the replaced values of all versions dropped
- * from the log. It deletes a whole range, since a command of an earlier release may have left some
- * of these keys behind. */
-static void add_replaced(const struct apply *a, struct tree *puts, json_t *operations)
+/* Deletes the keys of all versions dropped from the log. It deletes a whole range, since a command
+ * of an earlier release may have left some of these keys behind. */
+static void drop_old_keys(const struct apply *a, const char *prefix, json_t *operations)
 {
-    _cleanup_free_ char *own = version_key(VERSIONS_REPLACED, apply_number(a));
     _cleanup_free_ char *oldest =
-        version_key(VERSIONS_REPLACED, MAX(apply_number(a) - VERSIONS_KEPT + 1, INT64_C(0)));
+        version_key(prefix, MAX(apply_number(a) - VERSIONS_KEPT + 1, INT64_C(0)));
 
     json_array_append_new(operations,
-        json_pack("{s:o}", "request_delete_range",
-            v3_keys(BYTES_LITERAL(VERSIONS_REPLACED), bytes_str(oldest))));
+        json_pack("{s:o}", "request_delete_range", v3_keys(bytes_str(prefix), bytes_str(oldest))));
+}
+
+static void add_replaced(const struct apply *a, struct tree *puts)
+{
+    _cleanup_free_ char *own = version_key(VERSIONS_REPLACED, apply_number(a));
+
     if (a->commit.replaced.len > 0) {
         tree_add(puts,
             (struct tree_entry){.key = bytes_str(own), .value = strbuf_bytes(&a->commit.replaced)});
@@ -420,7 +423,9 @@ static int send_version(struct apply *a, const struct version *v, json_t *furthe
 
     decree_assert(s->is_on == (statement->purpose == STATEMENT_FOR_APPLY));
     signed_store_list_writes(&s->store, statement, s->renews && a->policy.reads_directory, &all);
-    add_replaced(a, &all, further);
+    add_replaced(a, &all);
+    drop_old_keys(a, VERSIONS_REPLACED, further);
+    drop_old_keys(a, VERSIONS_SEEN, further);
     for (size_t i = 0; i < all.n; i++) {
         values_txn_add(further, &all.entries[i]);
     }

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <sys/random.h>
 
+#include "apply_seen.h"
 #include "apply_state.h"
 #include "arrival.h"
 #include "checkout.h"
@@ -73,7 +74,8 @@ static int read_directory(struct apply *a, struct wanted *w)
 
     if (r == 0) {
         site_lint(&w->site);
-        w->checkout = checkout_read(&a->memory, a->options.directory, &w->site.files);
+        w->checkout =
+            checkout_read(&a->memory, a->options.directory, &w->site.files, &w->checkout_state);
         a->record.checkout = w->checkout;
     }
     if (r == -EINVAL) {
@@ -313,9 +315,12 @@ static void take_record(struct apply *a)
     const struct changeset *c = &a->change;
 
     if (c->back.target != NULL) {
-        _cleanup_free_ char *message = a->policy.merges
+        _cleanup_free_ char *action = a->policy.merges
             ? xasprintf("undo version %" PRId64, c->back.undone->number)
             : xasprintf("back to version %" PRId64, c->back.target->number);
+        const char *reason = a->record.message;
+        _cleanup_free_ char *message =
+            xasprintf("%s%s%s", action, reason[0] != '\0' ? ": " : "", reason);
 
         a->record.message = text_keep(&a->memory, message);
     }
@@ -325,6 +330,8 @@ static void take_record(struct apply *a)
     a->record.checkout = c->record.checkout;
     a->record.left = c->record.left;
     a->record.undone_alone = c->record.undone_alone;
+    a->record.settled = c->record.settled;
+    a->record.n_settled = c->record.n_settled;
     a->record.services = c->record.services;
     a->record.kept_services = c->record.kept_services;
     a->record.secrets = c->record.secrets;
@@ -337,6 +344,9 @@ static int decide(struct apply *a)
     const int r = complete_changeset(a);
 
     take_record(a);
+    if (r == 0) {
+        apply_seen_name_files(a);
+    }
     a->result.is_changed = a->change.is_changed;
     apply_report_changes(a);
     return r;

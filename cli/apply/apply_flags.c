@@ -96,6 +96,10 @@ int apply_options_read(
         return err_set(
             reterr, -EINVAL, "--max-failures takes a number of hosts, or a share such as 5%%");
     }
+    r = args_int64(args, FLAG_BASE, &ret->base, reterr);
+    if (r != 0) {
+        return r;
+    }
     r = read_waves(args, ret, reterr);
     if (r != 0) {
         return r;

@@ -146,10 +146,8 @@ static void append_side_effects(struct apply *a, enum stop_kind kind, struct str
     }
     if (kind == STOP_LOST_EDIT) {
         strbuf_append_str(out, "    --repair also overwrites the edits of: ");
-    } else if (kind == STOP_LEFT_SERVICE) {
-        strbuf_append_str(out, "    --prune also deletes the secrets that --secrets lacks: ");
     } else {
-        strbuf_append_str(out, "    --overwrite also replaces the puts of: ");
+        strbuf_append_str(out, "    --prune also deletes the secrets that --secrets lacks: ");
     }
     text_escape(out, bytes_str(names));
     strbuf_append_char(out, '\n');

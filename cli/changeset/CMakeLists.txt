@@ -1,7 +1,8 @@
 # The decisions of an apply; in the library of the command line.
 set(sources
     changeset.c doubts.c etcd_limits.c given_up_files.c notices.c old_agents.c stops/placeholders.c reach.c replaced.c restore_puts.c
-    restore_secrets.c returns.c roles.c secret_digest.c secret_record.c secrets.c signers.c signing.c stops/stale_checkout.c
+    restore_secrets.c roles.c secret_digest.c secret_record.c secrets.c signers.c signing.c
+    stops/line_changes.c stops/returns.c stops/seen.c stops/unseen.c
     stops.c target.c trust.c unknown_hosts.c values.c way_back.c input/needs.c input/policy.c input/snapshot.c input/snapshot_build.c)
 target_sources(decree_cli PRIVATE ${sources})
 
@@ -22,3 +23,4 @@ if(DECREE_TESTS)
 endif()
 decree_unit_test(scenarios LIBS decree_model_team)
 decree_unit_test(undo LIBS decree_model_team)
+decree_fuzzer(git_history LIBS decree_cli)

@@ -15,6 +15,7 @@ void changeset_begin(struct changeset *c, struct wanted *wanted_consume, const s
         .options = w->options,
         .cluster = w->cluster,
         .can_ask = w->can_ask,
+        .checkout_state = w->checkout_state,
         .seed = w->seed,
         .policy = policy_of(w->options),
         .site = w->site,
@@ -71,10 +72,28 @@ static int check_overlap(struct changeset *c)
 
 /* ---- the comparison ---- */
 
+static bool has_all_of(const struct tree *t, const struct tree *part)
+{
+    for (const struct tree_entry *e = part->entries; e < part->entries + part->n; e++) {
+        if (!site_is_own_file((const char *)e->key.data) && !same_value(e, tree_find(t, e->key))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool changes_site(const struct changeset *c)
+{
+    const struct tree *live = &c->store->last.files, *wanted = &c->site.files;
+
+    return !has_all_of(live, wanted) || !has_all_of(wanted, live);
+}
+
 static void comparison_need(struct changeset *c)
 {
     values_need(c);
     changeset_need_roles(c, &c->needs);
+    unseen_need(c);
     returns_need(c);
 }
 
@@ -117,6 +136,7 @@ static int compare(struct changeset *c)
     c->is_changed = c->differs || changeset_concerns_all(c);
     c->is_compared = true;
     c->record.services = changeset_changed_services(c, &c->memory);
+    unseen_find(c);
     returns_find(c);
     doubts_find(c);
     unknown_hosts_name(c);
@@ -205,6 +225,7 @@ static const struct stage {
     int (*decide)(struct changeset *c);
 } stages[] = {
     {NULL, begin},
+    {NULL, unseen_check_base},
     {way_back_need, way_back_load},
     {NULL, trust_begin},
     {trust_need, trust_find_base},
@@ -222,7 +243,6 @@ static const struct stage {
     {NULL, signing_complete_site},
     {comparison_need, compare},
     {NULL, etcd_limits_check},
-    {stale_checkout_need, stale_checkout_find},
     {NULL, check_history},
     {NULL, suggest_large_files},
     {NULL, old_agents_check},

@@ -14,6 +14,7 @@
 #ifndef DECREE_CLI_CHANGESET_H
 #define DECREE_CLI_CHANGESET_H
 
+#include "checkout.h"
 #include "needs.h"
 #include "policy.h"
 #include "signed_store.h"
@@ -28,6 +29,7 @@ struct wanted {
     const char *cluster;                 /* the cluster named by --to, or NULL */
     bool can_ask;                        /* a person is at the terminal */
     struct checkout checkout;
+    struct checkout_state checkout_state;
     struct digest seed;    /* random; all new salts derive from it */
     struct site site;      /* the site in the directory, or empty for a rollback; owned */
     struct shaped secrets; /* the values of --secrets; owned */
@@ -96,9 +98,6 @@ struct way_back {
      * restore them. is_skipped marks a deleted key. */
     struct tree puts;
     bool is_doubtful; /* a person should look at the notices first */
-    /* If the new version brings back an undone version, these are the undone version and its
-     * rollback. Otherwise both are NULL. */
-    const struct version_record *returning, *undone_by;
 };
 
 /* The decisions about the secrets. A key in neither `staying` nor `skipped` is compared like any
@@ -154,6 +153,7 @@ struct changeset {
     const struct apply_options *options;
     const char *cluster;
     bool can_ask;
+    struct checkout_state checkout_state;
     struct digest seed;
     struct policy policy;
 

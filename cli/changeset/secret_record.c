@@ -131,43 +131,56 @@ void secret_record_add(struct changeset *c, struct states s, bool is_written)
     note_secret(c, secret);
 }
 
-/* The newest earlier version with this value of the secret; or NULL. */
-static const struct version_record *find_former(const struct changeset *c, struct key_change k)
+static bool had_value(const struct version_record *v, struct key_change k)
+{
+    for (const struct version_secret *s = v->secrets; s < v->secrets + v->n_secrets; s++) {
+        if (bytes_eq(s->key, k.key)) {
+            return secret_digest_matches(bytes_str(s->digest), k.after->value);
+        }
+    }
+    return false;
+}
+
+/* Returns the newest apply after --base that has replaced this value of the secret, or NULL. A
+ * rollback makes no secret old: returns.c judges what it has undone. */
+static const struct version_record *find_replacing(const struct changeset *c, struct key_change k)
 {
     const struct versions *all = &c->store->versions;
+    bool later_had_it = all->n > 0 && had_value(all->all, k);
 
-    for (const struct version_record *v = all->all; v < all->all + all->n; v++) {
-        _cleanup_shaped_ struct shaped secrets = {0};
-        const struct tree_entry *recorded;
+    if (later_had_it) {
+        return NULL;
+    }
+    for (size_t i = 1; i < all->n && all->all[i - 1].number > c->options->base; i++) {
+        const struct version_record *later = &all->all[i - 1];
+        const bool had_it = had_value(&all->all[i], k);
 
-        version_read_secrets(v, &secrets);
-        recorded = tree_find(&secrets.values, k.key);
-        if (recorded != NULL && recorded->value.len > 0 &&
-            secret_digest_matches(recorded->value, k.after->value)) {
-            return v != c->store->head ? v : NULL;
+        if (had_it && !later_had_it && later->left == 0) {
+            return later;
         }
+        later_had_it = had_it;
     }
     return NULL;
 }
 
-/* Adds a stop if --secrets has the value of an earlier version. Secrets are not in git, so a
+/* Adds a stop if --secrets has a value that an apply has replaced. Secrets are not in git, so a
  * current checkout may come with an old copy of them. */
 static void find_stale_copy(struct changeset *c, struct key_change k)
 {
-    const struct version_record *former = find_former(c, k);
-    _cleanup_free_ char *cause = NULL;
+    const struct version_record *replacing = find_replacing(c, k);
+    _cleanup_free_ char *cause = NULL, *remedy = NULL;
 
-    if (former == NULL) {
+    if (replacing == NULL) {
         return;
     }
     cause = xasprintf("--secrets brings back the value that %s had in version %" PRId64
-                      ", although version %" PRId64 " has replaced it",
-        (const char *)k.key.data, former->number, former->number + 1);
-    stops_add(c,
-        (struct stop){.kind = STOP_OLD_SECRET,
-            .cause = cause,
-            .remedy = "If your copy is old, update it, or leave out --secrets. To go back to the "
-                      "older value on purpose, add --overwrite"});
+                      ", although %s has replaced it in version %" PRId64,
+        (const char *)k.key.data, replacing->number - 1, version_record_user(replacing),
+        replacing->number);
+    remedy = xasprintf("If your copy is old, update it. To go back to the older value on purpose, "
+                       "add --base %" PRId64,
+        replacing->number);
+    stops_add(c, (struct stop){.kind = STOP_OLD_SECRET, .cause = cause, .remedy = remedy});
 }
 
 /* An older value of a secret may have expired or leaked, so the user must hear of it. */

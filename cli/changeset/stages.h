@@ -45,6 +45,17 @@ static inline bool asks_person(const struct changeset *c)
     return c->can_ask && !c->options->has_consent && !c->options->is_dry_run;
 }
 
+/* Returns whether this is a secret that stays in the store, although the site lacks it. */
+static inline bool stays_in_store(const struct changeset *c, struct bytes key)
+{
+    return tree_find(&c->secrets.staying, key) != nullptr;
+}
+
+/* ---- changeset.c ---- */
+
+/* Returns whether the user's files differ from those of the live version. */
+bool changes_site(const struct changeset *c);
+
 /* ---- way_back.c ---- */
 
 void way_back_need(struct changeset *c);
@@ -164,13 +175,17 @@ void unknown_hosts_name(struct changeset *c);
 /* ---- returns.c ---- */
 
 void returns_need(struct changeset *c);
+/* Adds a stop if the new version brings back all that a rollback has undone, and lists the
+ * rollbacks whose guard this apply ends. */
 void returns_find(struct changeset *c);
 
-/* ---- stale_checkout.c ---- */
+/* ---- unseen.c ---- */
 
-void stale_checkout_need(struct changeset *c);
-/* Adds a stop if the checkout lacks the commit of a newer version, and would undo its work. */
-int stale_checkout_find(struct changeset *c);
+/* Rejects a --base above the live version, which is probably meant for another cluster. */
+int unseen_check_base(struct changeset *c);
+void unseen_need(struct changeset *c);
+/* Adds a stop for each unseen version whose work the new version would undo. */
+void unseen_find(struct changeset *c);
 
 /* ---- placeholders.c ---- */
 

@@ -41,8 +41,8 @@ const char *stop_question(enum stop_kind kind)
     return questions[kind];
 }
 
-/* Returns whether --overwrite lifts this cause. --prune and --repair need no rule here, since
- * with them the cause never arises. */
+/* Returns whether --overwrite lifts this cause. --base, --prune and --repair need no rule here,
+ * since with them the cause never arises. */
 static bool is_chosen_by_flag(const struct changeset *c, enum stop_kind kind)
 {
     return (kind == STOP_STALE_CHECKOUT || kind == STOP_OLD_SECRET) && c->options->overwrites;
@@ -74,27 +74,15 @@ enum stop_effect stop_effect(const struct changeset *c, const struct stop *s)
     return EFFECT_STOPS;
 }
 
-static bool is_touched_by_flag(
-    const struct changeset *c, enum stop_kind kind, const struct value_change *v)
-{
-    if (kind == STOP_LEFT_SERVICE) {
-        return v->action == VALUE_SECRET_KEPT && c->options->secrets_path != NULL;
-    }
-    if (kind != STOP_STALE_CHECKOUT && kind != STOP_OLD_SECRET) {
-        return false;
-    }
-    if (v->action == VALUE_KEPT) { /* a renewed secret stays in any case */
-        return tree_find(&c->secrets.supplied.values, v->k.key) == NULL;
-    }
-    return v->action == VALUE_CONFLICT;
-}
-
 struct texts stop_side_effects(const struct changeset *c, enum stop_kind kind, struct arena *a)
 {
     struct texts keys = {0};
 
+    if (kind != STOP_LEFT_SERVICE || c->options->secrets_path == NULL) {
+        return keys;
+    }
     for (const struct value_change *v = c->values; v < c->values + c->n_values; v++) {
-        if (is_touched_by_flag(c, kind, v)) {
+        if (v->action == VALUE_SECRET_KEPT) {
             texts_add(a, &keys, (const char *)v->k.key.data);
         }
     }

@@ -55,8 +55,7 @@ enum stop_effect stop_effect(const struct changeset *c, const struct stop *s);
 /* Returns the question at a terminal, without its question mark, or NULL if no yes lifts such a
  * stop. */
 const char *stop_question(enum stop_kind kind);
-/* The flag that overrides this kind of stop has other effects too. Returns the further keys that it
- * would replace or delete. */
+/* --prune also deletes secrets. Returns their keys if it is the flag for this kind of stop. */
 struct texts stop_side_effects(const struct changeset *c, enum stop_kind kind, struct arena *a);
 
 #endif

@@ -99,6 +99,7 @@ enum exit_code {
         "leave the files of removed and moved sections on the hosts")                              \
     X(ONLY_VERSION, "only", 0, "VERSION", "undo this version alone, and keep all later versions")  \
     X(KEEP_SECRETS, "keep-secrets", 0, NULL, "leave all secrets as they are now")                  \
+    X(BASE, "base", 0, "VERSION", "you have seen this version, and may undo its work")             \
     X(RESTORE_SIGNER, "restore-signer", 0, "NAME",                                                 \
         "let removed keys sign again; commas separate names")                                      \
     X(FORCE, "force", 0, NULL, "write it although the pinned hosts of a signed site ignore it")    \

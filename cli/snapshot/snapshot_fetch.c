@@ -96,9 +96,6 @@ static void ask_for_version(const struct fetcher *f, struct round *round, struct
     if (need.fact == VERSION_ORDER) {
         kept->is_newer_than_checkout =
             checkout_is_older(f->directory, f->checkout, need.record->checkout);
-    } else if (need.fact == VERSION_PULLED) {
-        kept->is_missing_from_checkout =
-            checkout_lacks(f->directory, f->checkout, need.record->checkout);
     } else if (need.fact == VERSION_SIGNERS) {
         kept->checkout_leaves_signers =
             checkout_has_left_signers_alone(f->directory, f->checkout, need.record->checkout);
@@ -237,6 +234,12 @@ int snapshot_fetch(const struct fetcher *f, struct needs *needs, struct err *ret
     _cleanup_(round_deinit) struct round round = {0};
     int r = 0;
 
+    /* The history decides which versions are needed, and these shall travel with the other reads.
+     */
+    if (needs->history) {
+        checkout_read_history(f->directory, f->checkout, &f->to->history);
+        return 0;
+    }
     sort_all(asked, ARRAY_SIZE(asked));
     for (enum question question = 0; question < ARRAY_SIZE(asked); question++) {
         ask_for_keys(&round, question, asked[question]);

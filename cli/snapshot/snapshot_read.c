@@ -28,6 +28,7 @@ enum range {
     RANGE_HOSTS,
     RANGE_LOG,
     RANGE_OUTCOMES,
+    RANGE_SEEN,
     RANGE_MARKS,
     RANGE_FREEZE,
     N_RANGES
@@ -46,6 +47,7 @@ static const struct {
     [RANGE_HOSTS] = {{SITE_HOSTS, true}, false},
     [RANGE_LOG] = {{VERSIONS_LOG, true}, false},
     [RANGE_OUTCOMES] = {{VERSIONS_OUTCOMES, true}, false},
+    [RANGE_SEEN] = {{VERSIONS_SEEN, true}, false},
     [RANGE_MARKS] = {{SECRET_MARKS, false}, false},
     [RANGE_FREEZE] = {{SITE_FREEZE, false}, false},
 };

@@ -1,294 +1,365 @@
-/* A stale checkout has usually not fetched the applied commit, so git cannot compare the two. The
- * record of a version therefore lists the ancestors of its commit. */
+/* packaging/macos/decree asks each question that has a name here in the same words. */
 #include "checkout.h"
 
-#include <fcntl.h>
-#include <spawn.h>
-#include <sys/wait.h>
+#include <sys/utsname.h>
 
+#include "escape.h"
+#include "export_note.h"
 #include "file.h"
+#include "git_call.h"
 #include "link_mark.h"
+#include "login_variable.h"
 
-#define ANCESTORS_MAX "100"
-#define SIGNERS_PATHS "signers", "clusters/*.signers"
-enum { WORDS_MAX = 6, SHORT_DIGITS = 12, OUTPUT_BYTES_MAX = 16 << 20 };
+constexpr size_t ANCESTORS_MAX = 100; /* in the record of a version */
+constexpr size_t COMMITS_MAX = 5000;  /* a longer history counts as shallow */
+constexpr size_t NAMED_FILES_MAX = 200;
 
-/* Returns whether git has succeeded. */
-static bool run_git(
-    const char *directory, const char *const words[WORDS_MAX], struct strbuf *ret_output)
+/* ---- the directory ---- */
+
+static const char *read_place(struct arena *a, const char *directory)
 {
-    const char *const argv[] = {
-        "git", "-C", directory, words[0], words[1], words[2], words[3], words[4], words[5], NULL};
-    posix_spawn_file_actions_t files;
-    int ends[2], status = 0, rc;
-    pid_t pid;
+    _cleanup_free_ char *path = realpath(directory, nullptr), *escaped = nullptr;
+    _cleanup_strbuf_ struct strbuf place = {};
+    struct utsname machine = {};
 
-    if (pipe2(ends, O_CLOEXEC) < 0) {
+    if (!git_read_sent(directory, "place", &place)) {
+        (void)uname(&machine);
+        strbuf_printf(&place, "%s:%s", machine.nodename, path != nullptr ? path : directory);
+    }
+    escaped = text_escaped(strbuf_bytes(&place));
+    return text_keep(a, escaped);
+}
+
+static bool is_switched_on(const char *variable)
+{
+    const char *value = getenv(variable);
+
+    if (value == nullptr || value[0] == '\0') {
         return false;
     }
-    (void)posix_spawn_file_actions_init(&files);
-    (void)posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    (void)posix_spawn_file_actions_adddup2(&files, ends[1], STDOUT_FILENO);
-    (void)posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-    rc = posix_spawnp(&pid, "git", &files, NULL, (char *const *)argv, environ);
-    (void)posix_spawn_file_actions_destroy(&files);
-    (void)close(ends[1]);
-    (void)file_read_fd(ends[0], OUTPUT_BYTES_MAX, ret_output);
-    (void)close(ends[0]);
-    return rc == 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status) &&
-        WEXITSTATUS(status) == 0;
+    return strcasecmp(value, "false") != 0 && strcmp(value, "0") != 0;
 }
 
-static bool is_commit(const char *text)
+/* The script for macOS passes each login in the variable, so it sets CI for a job. */
+static bool is_job(void)
 {
-    return strlen(text) >= SHORT_DIGITS && text[strspn(text, "0123456789abcdef")] == '\0';
+    return is_switched_on("CI") || (is_switched_on(LOGIN_VARIABLE) && !git_is_sent());
 }
 
-/* An untracked or ignored file counts only if it is a part of the site. */
-static bool has_changes(const char *directory, const struct tree *files)
+static bool lies_in_repository(const char *directory)
 {
-    _cleanup_strbuf_ struct strbuf untracked = {0};
+    _cleanup_free_ char *path = realpath(directory, nullptr);
 
-    if (!run_git(
-            directory, (const char *[WORDS_MAX]){"diff", "--quiet", "HEAD", "."}, &untracked)) {
+    if (git_is_sent() || getenv("GIT_DIR") != nullptr) {
         return true;
     }
-    (void)run_git(
-        directory, (const char *[WORDS_MAX]){"ls-files", "--others", "-z", "."}, &untracked);
-    for (struct bytes rest = strbuf_bytes(&untracked); rest.len > 0;) {
-        const struct bytes path = bytes_cut(&rest, '\0');
-        _cleanup_free_ char *link =
-            xasprintf("%.*s" SITE_LINK_MARK, (int)path.len, (const char *)path.data);
-
-        if (tree_find(files, path) != NULL || tree_find(files, bytes_str(link)) != NULL) {
+    for (char *end = path != nullptr ? strchr(path, '\0') : nullptr; end != nullptr;
+        end = strrchr(path, '/')) {
+        *end = '\0';
+        if (file_exists(path, ".git")) {
             return true;
         }
     }
     return false;
 }
 
-/* A shallow clone has no ancestors, but its commit still names its parents. */
+/* ---- the commit ---- */
+
+static enum git_status list_commits(
+    const char *directory, size_t n_max, struct strbuf *ret, struct err *reterr)
+{
+    _cleanup_free_ char *limit = xasprintf("--max-count=%zu", n_max);
+    const struct git_call call = {directory,
+        GIT_WORDS("rev-list", "--timestamp", "--parents", limit, "HEAD", "--"), .name = "commits"};
+
+    return git_call(call, ret, reterr);
+}
+
+static enum git_status list_files(const char *directory, struct strbuf *ret, struct err *reterr)
+{
+    const struct git_call call = {
+        directory, GIT_WORDS("ls-tree", "-r", "-z", "HEAD"), .name = "files"};
+
+    return git_call(call, ret, reterr);
+}
+
+/* A clone of depth 1 has no ancestors, but its commit still names its parents. */
 static void add_parents(const char *directory, struct strbuf *ancestors)
 {
-    _cleanup_strbuf_ struct strbuf commit = {0};
+    const struct git_call call = {
+        directory, GIT_WORDS("cat-file", "commit", "HEAD"), .name = "commit"};
+    _cleanup_strbuf_ struct strbuf commit = {};
 
-    (void)run_git(directory, (const char *[WORDS_MAX]){"cat-file", "commit", "HEAD"}, &commit);
+    (void)git_call(call, &commit, nullptr);
     for (struct bytes rest = strbuf_bytes(&commit); rest.len > 0 && rest.data[0] != '\n';) {
         struct bytes line = bytes_cut(&rest, '\n');
 
-        if (bytes_is(bytes_cut(&line, ' '), "parent") && line.len >= SHORT_DIGITS) {
-            strbuf_printf(ancestors, " %.*s", SHORT_DIGITS, (const char *)line.data);
+        if (bytes_is(bytes_cut(&line, ' '), "parent") && line.len >= GIT_ID_DIGITS) {
+            strbuf_printf(ancestors, " %.*s", GIT_ID_DIGITS, (const char *)line.data);
         }
     }
 }
 
-static const char *read_tree(struct arena *a, const char *directory)
+static void take_commits(
+    struct arena *a, const char *directory, struct bytes commits, struct checkout *own)
 {
-    _cleanup_strbuf_ struct strbuf output = {0};
+    _cleanup_strbuf_ struct strbuf ancestors = {};
 
-    (void)run_git(directory, (const char *[WORDS_MAX]){"rev-parse", "HEAD:./"}, &output);
-    output.len = strcspn(strbuf_cstr(&output), "\n");
-    return is_commit(strbuf_cstr(&output)) ? text_keep(a, strbuf_cstr(&output)) : "";
-}
+    for (size_t i = 0; i < ANCESTORS_MAX && commits.len > 0; i++) {
+        struct bytes line = bytes_cut(&commits, '\n');
+        const struct bytes time = bytes_cut(&line, ' '), id = bytes_cut(&line, ' ');
 
-static const char *read_subject(struct arena *a, const char *directory)
-{
-    _cleanup_strbuf_ struct strbuf output = {0};
-
-    (void)run_git(directory,
-        (const char *[WORDS_MAX]){"log", "-1", "--no-show-signature", "--format=%s"}, &output);
-    output.len = strcspn(strbuf_cstr(&output), "\n");
-    return text_keep(a, strbuf_cstr(&output));
-}
-
-struct checkout checkout_read(struct arena *a, const char *directory, const struct tree *files)
-{
-    const char *const history[WORDS_MAX] = {
-        "rev-list", "--timestamp", ("--max-count=" ANCESTORS_MAX), "HEAD", "--"};
-    struct checkout own = {.commit = "", .ancestors = ""};
-    _cleanup_strbuf_ struct strbuf output = {0}, ancestors = {0};
-    struct bytes rest, head;
-
-    if (!run_git(directory, history, &output)) {
-        return own;
-    }
-    own.time_s = strtoll(strbuf_cstr(&output), NULL, 10);
-    rest = strbuf_bytes(&output);
-    (void)bytes_cut(&rest, ' ');
-    head = arena_copy(a, bytes_cut(&rest, '\n'));
-    if (!is_commit((const char *)head.data)) {
-        return own;
-    }
-    while (rest.len > 0) {
-        (void)bytes_cut(&rest, ' ');
-        strbuf_printf(&ancestors, " %.*s", SHORT_DIGITS, (const char *)bytes_cut(&rest, '\n').data);
+        if (i == 0) {
+            own->time_s = strtoll((const char *)arena_copy(a, time).data, nullptr, 10);
+            own->commit = (const char *)arena_copy(a, id).data;
+        } else if (id.len >= GIT_ID_DIGITS) {
+            strbuf_printf(&ancestors, " %.*s", GIT_ID_DIGITS, (const char *)id.data);
+        }
     }
     if (ancestors.len == 0) {
         add_parents(directory, &ancestors);
     }
-    own.commit = (const char *)head.data;
-    own.ancestors = text_keep(a, strbuf_cstr(&ancestors));
-    own.has_changes = has_changes(directory, files);
-    own.tree = own.has_changes ? "" : read_tree(a, directory);
-    own.subject = own.has_changes ? "" : read_subject(a, directory);
+    own->ancestors = text_keep(a, strbuf_cstr(&ancestors));
+}
+
+static bool has_no_commit_yet(const char *directory)
+{
+    const struct git_call call = {
+        directory, .words = GIT_WORDS("rev-parse", "-q", "--verify", "HEAD")};
+
+    return git_call(call, nullptr, nullptr) == GIT_SAID_NO;
+}
+
+static void describe_commit(struct arena *a, const char *directory, struct checkout *own)
+{
+    _cleanup_free_ char *tree = git_call_line(
+        (struct git_call){directory, GIT_WORDS("rev-parse", "HEAD:./"), .name = "tree"});
+    _cleanup_free_ char *subject = git_call_line((struct git_call){directory,
+        GIT_WORDS("log", "-1", "--no-show-signature", "--format=%s"), .name = "subject"});
+
+    own->tree = git_is_id(tree) ? text_keep(a, tree) : "";
+    own->subject = text_keep(a, subject);
+}
+
+/* ---- the differences from the commit ---- */
+
+static bool is_in_site(const struct tree *files, const char *path)
+{
+    _cleanup_free_ char *link = xasprintf("%s" SITE_LINK_MARK, path);
+    struct bytes name = bytes_str(path);
+
+    /* git lists a repository within the site as a single path, with a slash. */
+    name.len -= name.len > 0 && name.data[name.len - 1] == '/';
+    return tree_has_at_or_below(files, name) || tree_find(files, bytes_str(link)) != nullptr;
+}
+
+/* An untracked or ignored file counts only if it is a part of the site. */
+static bool read_edits(struct arena *a, const char *directory, const struct tree *files,
+    struct texts *ret, struct err *reterr)
+{
+    const struct git_call changed = {directory,
+        GIT_WORDS("diff", "--name-only", "-z", "--no-renames", "--relative",
+            "--ignore-submodules=none", "HEAD", "--", "."),
+        .name = "changed"};
+    const struct git_call others = {
+        directory, GIT_WORDS("ls-files", "--others", "-z", "."), .name = "others"};
+    _cleanup_strbuf_ struct strbuf tracked = {}, untracked = {};
+
+    if (git_call(changed, &tracked, reterr) != GIT_DONE ||
+        git_call(others, &untracked, reterr) != GIT_DONE) {
+        return false;
+    }
+    for (struct bytes rest = strbuf_bytes(&tracked); rest.len > 0;) {
+        texts_add(a, ret, (const char *)arena_copy(a, bytes_cut(&rest, '\0')).data);
+    }
+    for (struct bytes rest = strbuf_bytes(&untracked); rest.len > 0;) {
+        const struct bytes item = bytes_cut(&rest, '\0');
+        _cleanup_free_ char *path = xstrndup((const char *)item.data, item.len);
+
+        if (is_in_site(files, path)) {
+            texts_add(a, ret, path);
+        }
+    }
+    return true;
+}
+
+/* Says no if the submodule lacks the commit that HEAD names for it, also if it is not checked out.
+ * The script for macOS sends a file with the id of each commit that a submodule has. */
+static enum git_status ask_submodule(
+    const char *directory, struct git_file submodule, struct err *reterr)
+{
+    _cleanup_free_ char *path =
+        xasprintf("%s/%.*s", directory, (int)submodule.path.len, (const char *)submodule.path.data);
+    _cleanup_free_ char *id = xstrndup((const char *)submodule.id.data, submodule.id.len);
+    const struct git_call works = {path, .words = GIT_WORDS("rev-parse", "--git-dir")};
+    const struct git_call has_commit = {git_is_sent() ? directory : path,
+        GIT_WORDS("merge-base", "--is-ancestor", id, "HEAD"), .name = id};
+
+    if (git_call(has_commit, nullptr, nullptr) == GIT_DONE) {
+        return GIT_DONE;
+    }
+    if (file_exists(path, ".git") && git_call(works, nullptr, reterr) != GIT_DONE) {
+        return GIT_FAILED;
+    }
+    return GIT_SAID_NO;
+}
+
+static bool read_submodules(
+    struct arena *a, const char *directory, struct texts *ret_outdated, struct err *reterr)
+{
+    _cleanup_strbuf_ struct strbuf listing = {};
+
+    if (list_files(directory, &listing, reterr) != GIT_DONE) {
+        return false;
+    }
+    for (struct bytes rest = strbuf_bytes(&listing); rest.len > 0;) {
+        const struct git_file file = git_file_cut(&rest);
+        const enum git_status status =
+            file.is_submodule ? ask_submodule(directory, file, reterr) : GIT_DONE;
+
+        if (status == GIT_FAILED) {
+            return false;
+        }
+        if (status == GIT_SAID_NO) {
+            texts_add(a, ret_outdated, (const char *)arena_copy(a, file.path).data);
+        }
+    }
+    return true;
+}
+
+struct checkout checkout_read(struct arena *a, const char *directory, const struct tree *files,
+    struct checkout_state *ret_state)
+{
+    struct checkout own = {
+        .commit = "", .ancestors = "", .place = read_place(a, directory), .is_job = is_job()};
+    _cleanup_strbuf_ struct strbuf commits = {};
+    _cleanup_err_ struct err e = {};
+
+    *ret_state = (struct checkout_state){};
+    ret_state->exported = export_note_read(a, directory, &ret_state->exported_digest);
+    if (!lies_in_repository(directory)) {
+        return own;
+    }
+    if (list_commits(directory, ANCESTORS_MAX, &commits, &e) != GIT_DONE) {
+        ret_state->failure = has_no_commit_yet(directory) ? nullptr : text_keep(a, e.text);
+        return own;
+    }
+    if (!read_edits(a, directory, files, &ret_state->edits, &e) ||
+        !read_submodules(a, directory, &ret_state->outdated_submodules, &e)) {
+        ret_state->failure = text_keep(a, e.text);
+        return own;
+    }
+    take_commits(a, directory, strbuf_bytes(&commits), &own);
+    own.has_changes = ret_state->edits.n > 0;
+    if (!own.has_changes) {
+        describe_commit(a, directory, &own);
+    }
     return own;
 }
 
-/* An index of its own leaves the user's checkout alone. */
-static bool extract(const char *directory, const char *commit, const char *into)
-{
-    _cleanup_free_ char *index = xasprintf("%s/index", into);
-    _cleanup_free_ char *prefix = xasprintf("--prefix=%s/tree/", into);
-    _cleanup_strbuf_ struct strbuf unused = {0};
-    bool has_files;
+/* ---- the history ---- */
 
-    if (setenv("GIT_INDEX_FILE", index, 1) < 0) {
-        return false;
+/* Appends each commit with its first parent. Returns the number of commits. */
+static size_t pair_commits(struct bytes commits, struct strbuf *ret)
+{
+    size_t n = 0;
+
+    for (; commits.len > 0; n++) {
+        struct bytes line = bytes_cut(&commits, '\n');
+
+        (void)bytes_cut(&line, ' ');
+        strbuf_append_bytes(ret, bytes_cut(&line, ' '));
+        if (line.len > 0) {
+            strbuf_append_char(ret, ' ');
+            strbuf_append_bytes(ret, bytes_cut(&line, ' '));
+        }
+        strbuf_append_char(ret, '\n');
     }
-    has_files = run_git(directory, (const char *[WORDS_MAX]){"read-tree", commit}, &unused) &&
-        run_git(directory, (const char *[WORDS_MAX]){"checkout-index", "-a", prefix}, &unused);
-    (void)unsetenv("GIT_INDEX_FILE");
-    return has_files;
+    return n;
 }
 
-char *checkout_extract(const char *directory, const char *commit, const char *into)
+/* A detached HEAD has no branch, and so no log. */
+static void read_branch_log(const char *directory, struct strbuf *ret)
 {
-    _cleanup_strbuf_ struct strbuf place = {0};
+    _cleanup_free_ char *branch = git_call_line(
+        (struct git_call){directory, GIT_WORDS("symbolic-ref", "-q", "HEAD"), .name = "branch"});
+    const struct git_call call = {
+        directory, GIT_WORDS("rev-list", "-g", branch, "--"), .name = "branch-log"};
 
-    if (!is_commit(commit) || !extract(directory, commit, into)) {
-        return NULL;
+    if (branch[0] != '\0') {
+        (void)git_call(call, ret, nullptr);
     }
-    (void)run_git(directory, (const char *[WORDS_MAX]){"rev-parse", "--show-prefix"}, &place);
-    place.len = strcspn(strbuf_cstr(&place), "\n");
-    return xasprintf("%s/tree/%s", into, strbuf_cstr(&place));
-}
-
-static bool is_ancestor(const char *directory, struct checkout older, struct checkout newer)
-{
-    _cleanup_free_ char *word = xasprintf(" %.*s", SHORT_DIGITS, older.commit);
-    const char *const question[WORDS_MAX] = {
-        "merge-base", "--is-ancestor", older.commit, newer.commit};
-    _cleanup_strbuf_ struct strbuf output = {0};
-
-    return strstr(newer.ancestors, word) != NULL || run_git(directory, question, &output);
-}
-
-static bool are_different_commits(struct checkout own, struct checkout applied)
-{
-    return is_commit(own.commit) && is_commit(applied.commit) &&
-        strcmp(own.commit, applied.commit) != 0;
-}
-
-bool checkout_is_older(const char *directory, struct checkout own, struct checkout applied)
-{
-    return are_different_commits(own, applied) && is_ancestor(directory, own, applied);
 }
 
 static bool is_shallow(const char *directory)
 {
-    _cleanup_strbuf_ struct strbuf output = {0};
+    _cleanup_free_ char *answer = git_call_line((struct git_call){
+        directory, GIT_WORDS("rev-parse", "--is-shallow-repository"), .name = "shallow"});
 
-    (void)run_git(
-        directory, (const char *[WORDS_MAX]){"rev-parse", "--is-shallow-repository"}, &output);
-    return strcmp(strbuf_cstr(&output), "true\n") == 0;
+    return strcmp(answer, "true") == 0;
 }
 
-/* The reflog of a branch lists each commit at which it has stood. */
-static bool was_on_branch(const char *directory, const char *commit)
+static bool read_history(const char *directory, struct git_history *ret, struct err *reterr)
 {
-    _cleanup_strbuf_ struct strbuf name = {0}, commits = {0};
+    _cleanup_strbuf_ struct strbuf commits = {}, pairs = {}, writes = {}, files = {}, log = {};
+    struct git_call diff = {directory,
+        GIT_WORDS(
+            "diff-tree", "--stdin", "-r", "-z", "--root", "--no-renames", "--relative", "--", "."),
+        .name = "writes"};
+    size_t n_commits;
 
-    if (!run_git(directory, (const char *[WORDS_MAX]){"symbolic-ref", "-q", "HEAD"}, &name)) {
+    if (list_commits(directory, COMMITS_MAX, &commits, reterr) != GIT_DONE) {
         return false;
     }
-    name.len = strcspn(strbuf_cstr(&name), "\n");
-    (void)run_git(
-        directory, (const char *[WORDS_MAX]){"rev-list", "-g", strbuf_cstr(&name), "--"}, &commits);
-    return strstr(strbuf_cstr(&commits), commit) != NULL;
+    n_commits = pair_commits(strbuf_bytes(&commits), &pairs);
+    diff.input = strbuf_bytes(&pairs);
+    if (git_call(diff, &writes, reterr) != GIT_DONE ||
+        list_files(directory, &files, reterr) != GIT_DONE) {
+        return false;
+    }
+    read_branch_log(directory, &log);
+    git_history_parse(ret,
+        (struct git_outputs){.commits = strbuf_bytes(&commits),
+            .writes = strbuf_bytes(&writes),
+            .files = strbuf_bytes(&files),
+            .branch_log = strbuf_bytes(&log),
+            .is_shallow = n_commits >= COMMITS_MAX || is_shallow(directory)});
+    return true;
 }
 
-/* The range of the commits after the newest shared commit; or NULL. The caller frees it. */
-static char *find_own_commits(struct checkout own, struct checkout applied)
+void checkout_read_history(const char *directory, struct checkout own, struct git_history *ret)
 {
-    _cleanup_free_ char *ours = xasprintf("%.*s%s", SHORT_DIGITS, own.commit, own.ancestors);
-    _cleanup_free_ char *theirs =
-        xasprintf("%.*s%s", SHORT_DIGITS, applied.commit, applied.ancestors);
+    _cleanup_err_ struct err e = {};
 
-    for (struct bytes rest = bytes_str(ours); rest.len > 0;) {
-        const struct bytes commit = bytes_cut(&rest, ' ');
+    ret->is_read = true;
+    if (git_is_id(own.commit) && !read_history(directory, ret, &e)) {
+        ret->failure = text_keep(&ret->memory, e.text);
+    }
+}
 
-        if (bytes_find(bytes_str(theirs), commit, 0) < strlen(theirs)) {
-            return xasprintf("%.*s..HEAD", (int)commit.len, (const char *)commit.data);
+struct texts checkout_name_files(struct arena *a, const char *directory, struct texts paths)
+{
+    const char *words[NAMED_FILES_MAX + 3] = {"hash-object", "--"};
+    const char **named = words + 2;
+    _cleanup_strbuf_ struct strbuf output = {};
+    struct texts ids = {};
+    size_t n = 0;
+
+    for (size_t i = 0; i < paths.n && n < NAMED_FILES_MAX; i++) {
+        if (file_exists(directory, paths.items[i])) {
+            named[n++] = paths.items[i];
         }
     }
-    return NULL;
-}
-
-/* A squash gives the applied work a new commit, in which the site has the same files. */
-static bool has_same_tree_since_fork(
-    const char *directory, struct checkout own, struct checkout applied)
-{
-    _cleanup_free_ char *range = find_own_commits(own, applied);
-    const char *const trees[WORDS_MAX] = {
-        "log", range, "--raw", "-t", "--no-abbrev", "--format=%T"};
-    _cleanup_strbuf_ struct strbuf output = {0};
-
-    if (range == NULL || applied.tree == NULL || !is_commit(applied.tree)) {
-        return false;
+    if (n == 0 ||
+        git_call((struct git_call){directory, .words = words}, &output, nullptr) != GIT_DONE) {
+        return ids;
     }
-    return run_git(directory, trees, &output) && strstr(strbuf_cstr(&output), applied.tree) != NULL;
-}
+    for (struct bytes rest = bytes_str(strbuf_cstr(&output)); rest.len > 0 && ids.n < n;) {
+        const struct bytes id = bytes_cut(&rest, '\n');
+        _cleanup_free_ char *item =
+            xasprintf("%.*s %s", GIT_ID_DIGITS, (const char *)id.data, named[ids.n]);
 
-bool checkout_lacks(const char *directory, struct checkout own, struct checkout applied)
-{
-    if (!are_different_commits(own, applied) || is_ancestor(directory, applied, own)) {
-        return false;
+        texts_add(a, &ids, item);
     }
-    if (is_ancestor(directory, own, applied)) {
-        return true;
-    }
-    if (is_shallow(directory)) {
-        return own.time_s < applied.time_s;
-    }
-    return !was_on_branch(directory, applied.commit) &&
-        !has_same_tree_since_fork(directory, own, applied);
-}
-
-static bool git_finds_nothing(const char *directory, const char *const words[WORDS_MAX])
-{
-    _cleanup_strbuf_ struct strbuf output = {0};
-
-    return run_git(directory, words, &output) && output.len == 0;
-}
-
-/* Behind a link or in a submodule, signers change without a commit to their path. */
-static bool tracks_signers(const char *directory)
-{
-    _cleanup_strbuf_ struct strbuf output = {0};
-
-    (void)run_git(directory,
-        (const char *[WORDS_MAX]){"ls-files", "--stage", "signers", "clusters"}, &output);
-    for (struct bytes rest = strbuf_bytes(&output); rest.len > 0;) {
-        const bool is_regular = bytes_starts_with(bytes_cut(&rest, '\n'), BYTES_LITERAL("100"));
-
-        if (!is_regular) {
-            return false;
-        }
-    }
-    return output.len > 0;
-}
-
-bool checkout_has_left_signers_alone(
-    const char *directory, struct checkout own, struct checkout applied)
-{
-    _cleanup_free_ char *range = find_own_commits(own, applied);
-    const char *const commits[WORDS_MAX] = {
-        "rev-list", "--full-history", range, "--", SIGNERS_PATHS};
-    const char *const edits[WORDS_MAX] = {
-        "status", "--porcelain", "--ignored", "-uall", SIGNERS_PATHS};
-
-    if (range == NULL || !git_finds_nothing(directory, commits)) {
-        return false;
-    }
-    return git_finds_nothing(directory, edits) && tracks_signers(directory);
+    return ids;
 }

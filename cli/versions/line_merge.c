@@ -32,28 +32,6 @@ static const uint8_t *end_of(const struct diff_change *c)
     return c->before.data + c->before.len;
 }
 
-static bool has_lines(struct bytes text, struct bytes lines)
-{
-    return lines.len > 0 && bytes_find(text, lines, 0) < text.len;
-}
-
-bool line_edit_meets(struct line_edit *e, const struct diff_change *change)
-{
-    while (e->next < e->n && end_of(&e->all[e->next]) < change->before.data) {
-        e->next++;
-    }
-    for (size_t i = e->next; i < e->n && e->all[i].before.data <= end_of(change); i++) {
-        const struct diff_change *own = &e->all[i];
-        const bool overlaps =
-            MAX(own->before.data, change->before.data) < MIN(end_of(own), end_of(change));
-
-        if (overlaps || has_lines(own->after, change->after)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool is_same(const struct diff_change *a, const struct diff_change *b)
 {
     return a->before.data == b->before.data && end_of(a) == end_of(b) &&

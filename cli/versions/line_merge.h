@@ -14,9 +14,6 @@ struct line_edit {
 struct line_edit line_edit_make(struct bytes base, struct bytes edited);
 void line_edit_deinit(struct line_edit *e);
 #define _cleanup_line_edit_ _cleanup_(line_edit_deinit)
-/* Whether the edit removes any of the same lines as this change of the same base, or adds all of
- * its lines at the same place. Ask for the changes in their order. */
-bool line_edit_meets(struct line_edit *e, const struct diff_change *change);
 
 /* Appends `base` with the changes of both edits. Returns false for a conflict, and then the line of
  * `base` at which it begins. No text may be NULL. */

@@ -26,6 +26,7 @@ struct apply_options {
     const char *message, *secrets_path;
     const char *restored_signers; /* the names from --restore-signer, with commas */
     struct texts pruned_services; /* as GROUP/NAME; a person has agreed to remove them */
+    int64_t base;                 /* --base: the directory has seen this version; or 0 */
     bool overwrites, prunes, repairs;
     bool keeps_files, removes_files;
     bool keeps_secrets;

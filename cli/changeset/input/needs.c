@@ -16,7 +16,7 @@ bool needs_are_met(const struct needs *n)
 {
     const size_t n_keys = n->values.n + n->optional_values.n + n->past_values.n + n->permissions.n;
 
-    return n_keys + n->n_versions == 0 && !n->roles;
+    return n_keys + n->n_versions == 0 && !n->roles && !n->history;
 }
 
 void need_value(struct needs *n, const struct snapshot *s, struct bytes key)
@@ -45,6 +45,11 @@ void need_permission(struct needs *n, const struct snapshot *s, const char *key)
     if (tree_find(&s->keys.permissions, bytes_str(key)) == NULL) {
         tree_add(&n->permissions, (struct tree_entry){.key = bytes_str(key)});
     }
+}
+
+void need_history(struct needs *n, const struct snapshot *s)
+{
+    n->history = !s->history.is_read;
 }
 
 void need_version(struct needs *n, const struct snapshot *s, const struct version_record *record,

@@ -23,6 +23,7 @@ struct needs {
     struct version_need *versions;
     size_t n_versions;
     bool roles;
+    bool history; /* the history of git; it needs no call of the store */
 };
 
 void needs_deinit(struct needs *n);
@@ -34,6 +35,7 @@ void need_value(struct needs *n, const struct snapshot *s, struct bytes key);
 void need_optional_value(struct needs *n, const struct snapshot *s, struct bytes key);
 void need_past_value(struct needs *n, const struct snapshot *s, struct bytes key, int64_t revision);
 void need_permission(struct needs *n, const struct snapshot *s, const char *key);
+void need_history(struct needs *n, const struct snapshot *s);
 void need_version(struct needs *n, const struct snapshot *s, const struct version_record *record,
     enum version_fact fact);
 

@@ -9,7 +9,7 @@ const struct version_record snapshot_no_version = {.digest = "",
     .release = "",
     .statement = "",
     .author = "",
-    .checkout = {.commit = "", .ancestors = ""}};
+    .checkout = {.commit = "", .ancestors = "", .place = ""}};
 
 void snapshot_init(struct snapshot *s)
 {
@@ -36,6 +36,8 @@ void snapshot_deinit(struct snapshot *s)
     free(s->hosts);
     versions_deinit(&s->versions);
     versions_deinit(&s->unwritten);
+    versions_deinit(&s->seen_notes);
+    git_history_deinit(&s->history);
     site_deinit(&s->last);
     fleet_deinit(&s->fleet);
     arena_deinit(&s->memory);

@@ -9,6 +9,7 @@
 #define DECREE_CLI_SNAPSHOT_H
 
 #include "fleet.h"
+#include "git_history.h"
 #include "site_serial.h"
 #include "version_lookup.h"
 
@@ -44,7 +45,6 @@ enum version_fact {
     VERSION_FILES,
     VERSION_REPLACED,
     VERSION_ORDER,   /* whether its commit is newer than the user's checkout */
-    VERSION_PULLED,  /* whether the user's checkout has its commit */
     VERSION_SIGNERS, /* whether the user's checkout has changed the signers since its commit */
     VERSION_FACTS
 };
@@ -57,7 +57,6 @@ struct kept_version {
      * decrypted it. */
     struct tree replaced;
     bool is_newer_than_checkout;
-    bool is_missing_from_checkout;
     bool checkout_leaves_signers;
 };
 
@@ -92,6 +91,8 @@ struct snapshot {
     const struct version_record *head; /* the current version; all zero before the first version */
     struct site last;                  /* the site of the current version */
     struct versions unwritten;         /* the applies without a write, the newest first */
+    struct versions seen_notes;        /* the applies of an unchanged site (VERSIONS_SEEN) */
+    struct git_history history;        /* of the user's checkout; empty before need_history */
 
     struct group_state *groups; /* sorted by name, as are the hosts */
     size_t n_groups;
@@ -156,8 +157,8 @@ int snapshot_load_site(const struct snapshot *s, const struct version_record *re
 
 /* ---- filling it, in this order (snapshot_build.c) ---- */
 
-/* Takes the log of versions, their outcomes, the groups of the hosts, the secret prefixes and
- * the freeze from `keys`. `listed` must be complete. */
+/* Takes the log of versions, their outcomes and notes, the groups of the hosts, the secret prefixes
+ * and the freeze from `keys`. `listed` must be complete. */
 void snapshot_take_site_keys(struct snapshot *s, const struct tree *keys);
 /* Adds the keys to read for `group_values` to *ret, and sorts it. */
 void snapshot_choose_group_keys(const struct snapshot *s, struct tree *ret);

@@ -43,6 +43,19 @@ static void take_versions(struct snapshot *s, const struct tree *keys)
     s->head = v->n > 0 ? v->all : s->head;
 }
 
+static void take_seen_notes(struct snapshot *s, const struct tree *keys)
+{
+    const struct tree_span stored = below(keys, VERSIONS_SEEN);
+    struct versions *notes = &s->seen_notes;
+
+    for (const struct tree_entry *e = stored.first; e != stored.end; e++) {
+        struct version_record note = version_record_parse(&notes->memory, e->value);
+
+        note.revision = e->revision;
+        LIST_ADD(notes->all, notes->n) = note;
+    }
+}
+
 static struct group_state *ensure_group(struct snapshot *s, const char *name)
 {
     size_t i = 0;
@@ -92,6 +105,7 @@ void snapshot_take_site_keys(struct snapshot *s, const struct tree *keys)
     s->marks = keep_value(s, keys, SECRET_MARKS);
     s->freeze = keep_value(s, keys, SITE_FREEZE);
     take_versions(s, keys);
+    take_seen_notes(s, keys);
     for (const struct tree_entry *e = hosts.first; e != hosts.end; e++) {
         take_membership(s, e);
     }

@@ -10,6 +10,7 @@ static int run_revert(struct cli *cli, const struct args *args)
 
 static const struct flag_text revert_flag_texts[] = {DRY_RUN_ON_HOSTS, STRICT_ON_HOSTS,
     {FLAG_WAIT_TIMEOUT, "after this time for the waves, store the rollback, and exit with 7"},
+    {FLAG_MESSAGE, "the reason for the rollback, which decree log shows"},
     {FLAG_GATE, "run this shell command here after each canary; if it fails, write nothing"},
     {FLAG_WRITE_FIRST,
         "for an emergency: write at once; only a host's own check or reload can refuse it"},
@@ -27,7 +28,7 @@ const struct command cmd_site_revert = {
                "Without a VERSION, it names its target, and asks. A script needs a VERSION or\n"
                "--yes, and --yes alone stops after a rollback or a failed apply. It also asks\n"
                "before it undoes several versions, and if a later put would stay.\n",
-    .flags = {APPLY_FLAGS, FLAG(ONLY_VERSION), FLAG(KEEP_SECRETS), FLAG(REPAIR)},
+    .flags = {APPLY_FLAGS, FLAG(ONLY_VERSION), FLAG(KEEP_SECRETS), FLAG(REPAIR), FLAG(MESSAGE)},
     .flag_texts = revert_flag_texts,
     .traits = COMMAND_MULTIPLEXES,
     .run = run_revert,

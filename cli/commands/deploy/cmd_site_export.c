@@ -8,6 +8,7 @@
 #include "cluster_name.h"
 #include "colour.h"
 #include "deploy_commands.h"
+#include "export_note.h"
 #include "link_mark.h"
 #include "place.h"
 #include "secret_marks.h"
@@ -154,6 +155,7 @@ static int run_export(struct cli *cli, const struct args *args)
                     "and read the output of decree apply before you agree\n",
             stderr);
     }
+    export_note_add(record, &s.files);
     r = tree_files_write(&s.files, args->words[0], TREE_FORMAT_DIR, &e);
     if (r != 0) {
         return cmd_fail(r, &e);

@@ -6,7 +6,7 @@
 #include <ftw.h>
 #include <inttypes.h>
 
-#include "checkout.h"
+#include "checkout_extract.h"
 #include "escape.h"
 #include "fleet_pages.h"
 #include "site_state.h"
@@ -64,12 +64,9 @@ static int extract(const char *site, struct live_checkout *c, struct err *reterr
         return err_set(reterr, -EINVAL, "cannot create %s: %s", pattern, strerror(errno));
     }
     c->temporary = TAKE_PTR(pattern);
-    c->directory = checkout_extract(site, c->commit, c->temporary);
-    if (c->directory == NULL) {
-        return err_set(reterr, -EINVAL,
-            "%s lies in no checkout with the commit of the live version %" PRId64
-            ". Push this commit, and run: git fetch origin %s",
-            site, c->version, c->commit);
+    if (checkout_extract(site, c->commit, c->temporary, &c->directory, reterr) != 0) {
+        err_prefix(reterr, "cannot get the live version %" PRId64 " from git", c->version);
+        return -EINVAL;
     }
     return 0;
 }

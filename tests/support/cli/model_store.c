@@ -170,6 +170,7 @@ static void answer(const struct model_store *m, struct snapshot *s, const struct
     struct tree *const answers[] = {
         &s->keys.values, &s->keys.read, &s->keys.denied, &s->keys.past, &s->keys.permissions};
 
+    s->history.is_read |= n->history;
     read_values(m, s, &n->values);
     read_values(m, s, &n->optional_values);
     for (size_t i = 0; i < n->past_values.n; i++) {
@@ -188,10 +189,6 @@ static void answer(const struct model_store *m, struct snapshot *s, const struct
 
         s->kept[position].knows[v->fact] = true;
         s->kept[position].is_newer_than_checkout = m->is_checkout_older;
-        if (v->fact == VERSION_PULLED) {
-            s->kept[position].is_missing_from_checkout =
-                m->pulled != 0 && v->record->number > m->pulled;
-        }
         s->kept[position].checkout_leaves_signers = m->checkout_leaves_signers;
         if (v->fact == VERSION_FILES) {
             read_files(m, s, position);
@@ -280,6 +277,7 @@ static void commit_record(
     record.number = (int64_t)m->n_versions;
     record.digest = digest.text;
     record.author = "ann";
+    record.user = c->store->user;
     record.statement = statement->serial != 0 ? (const char *)statement->stored.data : NULL;
     record.changes = (struct texts){.items = &change, .n = 1};
     text = version_record_format(&record);

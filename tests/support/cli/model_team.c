@@ -117,6 +117,10 @@ static void take_word(
         o->restored_signers = keep(t, value);
         return;
     }
+    if (bytes_is(name, "--base")) {
+        o->base = strtol(keep(t, value), NULL, 10);
+        return;
+    }
     if (bytes_is(name, "--to")) {
         w->cluster = keep(t, value);
         return;
@@ -153,12 +157,32 @@ static void sign_and_commit(struct model_team *t, struct changeset *c, struct st
     }
 }
 
+/* Each version has a commit of its own, which follows the pulled commits. */
+static struct checkout checkout_of(struct model_team *t)
+{
+    const size_t next = t->store.n_versions + 1;
+    const size_t n_pulled = t->store.pulled != 0 ? (size_t)t->store.pulled : next - 1;
+    _cleanup_free_ char *commit = xasprintf("c0ffee%02zx0000", next);
+    _cleanup_strbuf_ struct strbuf ancestors = {};
+
+    for (size_t version = n_pulled; version > 0; version--) {
+        strbuf_printf(&ancestors, " c0ffee%02zx0000", version);
+    }
+    return (struct checkout){
+        .commit = strcmp(t->git, "none") != 0 ? keep(t, bytes_str(commit)) : "",
+        .ancestors = text_keep(&t->memory, strbuf_cstr(&ancestors)),
+        .has_changes = strcmp(t->git, "edited") == 0,
+        .place = t->is_job ? keep(t, bytes_str(commit)) : t->login,
+        .is_job = t->is_job};
+}
+
 static void change(
     struct model_team *t, enum apply_kind kind, struct bytes words, struct strbuf *out)
 {
     struct apply_options o = {.kind = kind, .directory = "site"};
     struct wanted w = {.options = &o,
-        .checkout = {.commit = "c0ffee", .ancestors = ""},
+        .checkout = checkout_of(t),
+        .checkout_state.failure = strcmp(t->git, "fails") == 0 ? "fatal: bad object HEAD" : NULL,
         .seed.data = {(uint8_t)t->store.n_versions}};
     struct snapshot s;
     struct changeset c;
@@ -169,6 +193,7 @@ static void change(
     }
     (void)tree_sort(&w.secrets.values);
     model_store_read(&t->store, &s);
+    s.user = t->login;
     if (kind == APPLY_WRITES) {
         tree_add_all(&w.site.files, &t->directory);
         decree_assert(site_infer_keys(&w.site, s.marks, NULL) == 0 && w.site.faults.len == 0);
@@ -274,6 +299,11 @@ void model_team_run(struct model_team *t, struct bytes command, struct strbuf *o
         write_signers(t, command);
     } else if (bytes_is(verb, "as")) {
         t->user = keep(t, command);
+    } else if (bytes_is(verb, "in")) {
+        t->login = keep(t, bytes_cut(&command, ' '));
+        t->is_job = bytes_is(command, "job");
+    } else if (bytes_is(verb, "git")) {
+        t->git = keep(t, command);
     } else if (bytes_is(verb, "cluster")) {
         t->store.cluster = keep(t, command);
     } else if (bytes_is(verb, "checkout")) {
@@ -306,7 +336,7 @@ void model_team_begin(struct model_team *t)
         "apply"};
     _cleanup_strbuf_ struct strbuf unused = {0};
 
-    *t = (struct model_team){.user = "ann"};
+    *t = (struct model_team){.user = "ann", .login = "ann", .git = "clean"};
     for (size_t i = 0; i < ARRAY_SIZE(commands); i++) {
         model_team_run(t, bytes_str(commands[i]), &unused);
     }

@@ -10,6 +10,8 @@
  *     as NAME              this person signs from now on; at first it is ann
  *     checkout older       or `checkout stale`: it lacks a change of signers
  *     checkout 2           it lacks the commits of the versions after 2; 0: it has all
+ *     in NAME [job]        from now on, this user applies from a directory of their own, or in jobs
+ *     git edited|none|clean|fails   the state of the checkout; at first it is clean
  *     tamper N PATH TEXT   the store changes a file of version N
  *     apply [FLAG…] [KEY=SECRET…]
  *     rollback [VERSION] [FLAG…]
@@ -27,6 +29,8 @@ struct model_team {
     struct model_store store;
     struct tree directory;
     const char *user;
+    const char *login, *git; /* the words of `in` and `git` */
+    bool is_job;
     struct arena memory;
 };
 

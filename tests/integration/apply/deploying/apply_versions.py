@@ -74,7 +74,7 @@ class Versions(unittest.TestCase):
         self.assertRegex(lab.run("site", "diff", "3", "4", code=1), r'-text 3\n +\+text 4\nchange +/web/a +"3" -> "4"')
         self.assertEqual(lab.run("site", "diff", str(lab.site)), "Nothing differs.\n")
         lab.run("site", "export", f"{lab.folder}/copy")
-        subprocess.run(["diff", "-r", lab.site, f"{lab.folder}/copy"], check=True)
+        subprocess.run(["diff", "-r", "--exclude=.decree-base", lab.site, f"{lab.folder}/copy"], check=True)
         self.assertIn("no version 2", lab.run("rollback", "2", code=1))
         lab.run("rollback", "3")
         self.assertEqual((lab.value("/web/a"), lab.run("site", "diff", "22", str(lab.site))), ("3", "Nothing differs.\n"))

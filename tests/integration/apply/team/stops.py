@@ -254,6 +254,8 @@ class Checkouts(Fleet):
             with mock.patch.dict(os.environ, GIT_COMMITTER_DATE=f"@{4_000_000_000 + number} +0000"):
                 commit(self.ann, {"web/templates/access": f"allow {number}\n"})
             jobs.append(self.clone(f"job{number}", "--depth=1"))
+        self.enterContext(mock.patch.dict(os.environ, CI="true"))
+        self.apply(jobs[0])
         self.apply(jobs[3])
         for late in jobs[:3]:
             self.assertIn("would undo newer work", self.apply(late, code=STOPPED))
