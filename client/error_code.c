@@ -11,7 +11,6 @@ static const struct {
 } others[] = {
     {V3_HTTP_OTHER_NAME, V3_EOTHER_NAME},
     {V3_HTTP_OTHER_CA, V3_EOTHER_CA},
-    {"a member is down or runs version", V3_EOLD_MEMBER},
     {"unknown service", DECREE_EUNIMPLEMENTED},
     {"unknown method", DECREE_EUNIMPLEMENTED},
     /* etcd's answers to an unknown path, without and with a client's certificate. */

@@ -175,7 +175,6 @@ enum v3_outcome {
 };
 
 enum {
-    V3_EOLD_MEMBER = -EPROTONOSUPPORT, /* from a member of 0.8.0: another member is down */
     V3_EOTHER_NAME = -EKEYREJECTED,    /* the server's certificate lacks the endpoint's name */
     V3_EOTHER_CA = -ENOKEY,            /* the client does not know the CA of that certificate */
 };

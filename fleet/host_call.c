@@ -66,8 +66,6 @@ char *host_call_format(const struct host_call *call)
 
     field_set_flag(json, "site", call->has_site);
     field_set_flag(json, "revert", call->is_revert);
-    /* Without this field, older agents overwrite edits by hand. */
-    field_set_flag(json, "keeps_edits", true);
     field_set_count(json, "reverts_to", call->reverts_to);
     field_set_count(json, "reverts_until", call->reverts_until);
     field_set_flag(json, "setups", call->runs_left_setups);

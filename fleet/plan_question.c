@@ -87,18 +87,6 @@ static void write_why(const struct why_request *why, json_t *json)
     (void)json_object_set_new(json, "why", fields);
 }
 
-/* Agents and commands of another release may need these fields. Without "keeps_edits", such an
- * agent overwrites edits by hand. Without "takes_why", its `decree why` waits for the end of the
- * plan. Without "canaries", both mistake a running apply for a mere plan. */
-static void add_fields_for_previous_release(const struct plan_question *q, json_t *json)
-{
-    field_set_flag(json, "keeps_edits", true);
-    field_set_flag(json, "takes_why", true);
-    if (q->running.version != 0) {
-        (void)json_object_set_new(json, "canaries", json_object());
-    }
-}
-
 char *plan_question_format(const struct plan_question *q)
 {
     json_t *json = json_pack("{s:o*, s:o*}", "scopes", q->asks_all ? NULL : set_json(q->scopes),
@@ -131,7 +119,6 @@ char *plan_question_format(const struct plan_question *q)
     if (q->running.version != 0) {
         field_set_count(json, "version", q->running.version);
     }
-    add_fields_for_previous_release(q, json);
     if (q->why.hosts.n > 0) {
         write_why(&q->why, json);
     }

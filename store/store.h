@@ -352,7 +352,6 @@ struct store_vitals { /* a member's report about itself, for the status page */
     uint64_t db_bytes, quota_bytes;
     uint64_t disk_bytes, disk_free_bytes; /* of the data directory's file system; both 0: unknown */
     bool repairing, disk_full;
-    uint64_t format_known, format_used; /* of entries */
 };
 
 struct store_peer_metrics { /* the link to another member */

@@ -48,23 +48,13 @@ static bool is_older_by_mark(
     return has_same_groups(own, &read->site);
 }
 
-/* Before 0.5.0, `decree backup accept` only deletes the marks. */
-static bool has_lost_mark(struct older_store last, const struct site_result *read)
-{
-    if (last.restored_revision == 0 || read->restored_revision != 0) {
-        return false;
-    }
-    return read->site.read_revision > last.restored_revision &&
-        read->site.written_revision == last.written_revision;
-}
-
 struct older_store older_store_judge(
     struct older_store last, const struct host_site *own, const struct site_result *read)
 {
-    struct older_store verdict = {1, read->restored_revision, read->site.written_revision};
+    struct older_store verdict = {.held_serial = 1};
     const bool is_older = has_lower_serial(own, read) || is_older_by_mark(last, own, read);
 
-    if (!is_older || has_lost_mark(last, read)) {
+    if (!is_older) {
         return (struct older_store){0};
     }
     for (size_t i = 0; i < own->n; i++) {

@@ -9,7 +9,6 @@
 struct older_store {
     /* The newest serial of the host, or 1 for a site without any. 0: the host is not ahead. */
     int64_t held_serial;
-    int64_t restored_revision, written_revision; /* as that read has found them */
 };
 
 struct older_store older_store_judge(

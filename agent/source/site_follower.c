@@ -374,11 +374,8 @@ bool site_follower_settle(struct site_follower *s)
 static void encode(void *data, struct strbuf *out)
 {
     const struct site_follower *s = data;
-    struct host_site site = s->site;
 
-    /* After a downgrade, only the notice of the restore withholds the saved values. */
-    site.read_revision = s->is_ahead ? site.written_revision : site.read_revision;
-    host_site_encode(&site, out);
+    host_site_encode(&s->site, out);
 }
 
 static void encode_serials(void *data, struct strbuf *out)

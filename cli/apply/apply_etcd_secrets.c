@@ -1,17 +1,12 @@
 /* On etcd, any user with the permission to read _decree/ could read a proposed value there, also at
  * an old revision. So the proposed secrets go below PLAN_ETCD_SECRETS instead, in a copy for each
  * group that reads them, or for the single host that they belong to. The role of this group or host
- * gets a permission for its own copies alone.
- *
- * An agent older than FIRST_RELEASE does not know this place. While such an agent runs on a
- * concerned host, the secrets stay among the other proposed values. */
+ * gets a permission for its own copies alone. */
 #include "apply_state.h"
 #include "grant.h"
 #include "joining.h"
 #include "plan_keys.h"
 #include "secret_keys.h"
-
-#define FIRST_RELEASE "0.9.0"
 
 static bool is_secret(const struct apply *a, const struct tree_entry *e)
 {
@@ -60,19 +55,6 @@ static void add_copies(struct apply *a, const struct tree_entry *e)
     }
 }
 
-static bool asks_old_agent(const struct apply *a)
-{
-    for (size_t i = 0; i < a->answers.n; i++) {
-        const struct host_record *record = fleet_find(&a->store.fleet, a->answers.hosts[i].name);
-
-        if (record != NULL && record->is_alive &&
-            strverscmp(record->head.version, FIRST_RELEASE) < 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static int allow_copies(struct apply *a)
 {
     const struct texts roles = a->proposal.secret_roles;
@@ -90,13 +72,12 @@ static int allow_copies(struct apply *a)
 int apply_propose_values(struct apply *a)
 {
     const struct tree *writes = &a->change.writes;
-    const bool sets_secrets_apart = a->store.is_on_etcd && !asks_old_agent(a);
 
     tree_deinit(&a->proposal.values);
     a->proposal.values = (struct tree){0};
     a->proposal.secret_roles = (struct texts){0};
     for (const struct tree_entry *e = writes->entries; e < writes->entries + writes->n; e++) {
-        if (sets_secrets_apart && is_secret(a, e)) {
+        if (a->store.is_on_etcd && is_secret(a, e)) {
             add_copies(a, e);
         } else {
             tree_add(&a->proposal.values, *e);

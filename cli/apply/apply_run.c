@@ -276,7 +276,6 @@ static int end_apply(struct apply *a, struct followed end)
         go_back(a);
     } else if (end.code == EXIT_DONE && !a->result.is_changed && a->policy.writes) {
         unwritten_resolve(a->cli->rpc, a->store.head->number);
-        apply_repair_scopes(a);
     }
     return end.code;
 }

@@ -119,29 +119,6 @@ int apply_sign(struct apply *a, enum statement_purpose purpose)
 
 /* ---- after the write ---- */
 
-void apply_repair_scopes(struct apply *a)
-{
-    json_auto_t *writes = json_array(), *reply = NULL;
-    const json_t *wanted, *stored;
-    json_t *is_current;
-
-    if (!a->change.signing.is_on ||
-        rpc_call(a->cli->rpc, V3_READ, "/kv/range",
-            v3_keys(BYTES_LITERAL(SIGNED_SCOPES), (struct bytes){0}), &reply, &a->error) != 0) {
-        return;
-    }
-    signed_scopes_write(&a->change.site, true, writes);
-    wanted = json_object_get(json_array_get(writes, 0), "request_put");
-    stored = json_array_get(json_object_get(reply, "kvs"), 0);
-    if (json_equal(json_object_get(wanted, "value"), json_object_get(stored, "value"))) {
-        return;
-    }
-    is_current = v3_compare_mod(v3_keys(BYTES_LITERAL(VERSIONS_HEAD), (struct bytes){0}), "LESS",
-        a->store.head->revision + 1);
-    (void)rpc_call(a->cli->rpc, V3_HARMLESS, "/kv/txn",
-        json_pack("{s:[o], s:O}", "compare", is_current, "success", writes), NULL, &a->error);
-}
-
 json_t *apply_list_unpinned(const struct apply *a)
 {
     json_t *names = json_array();

@@ -235,9 +235,6 @@ void apply_order_finish(struct apply *a);
 int apply_sign(struct apply *a, enum statement_purpose purpose);
 /* Fails if the key that holds new tokens back has expired. Call it before the write. */
 int apply_check_token_hold(struct apply *a);
-/* For an unchanged, signed site: writes SIGNED_SCOPES again if it differs from the site, since a
- * command of an earlier release does not keep this key up to date. */
-void apply_repair_scopes(struct apply *a);
 /* Returns the hosts of a signed site that had no pin at the start, as an array, which the caller
  * owns. */
 json_t *apply_list_unpinned(const struct apply *a);

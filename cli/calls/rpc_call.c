@@ -56,14 +56,9 @@ static void note_link(const struct rpc_request *q)
 
 /* ---- the end of a request ---- */
 
-/* How long a rejected request is repeated. After both causes the store has written nothing. */
+/* How long a rejected request is repeated. The store has written nothing then. */
 static unsigned patience_ms(int cause)
 {
-    /* A member of 0.8.0 refuses the first group of a cluster until each member has told its
-     * version. A member that has just started does so within a second. */
-    if (cause == V3_EOLD_MEMBER) {
-        return 1500;
-    }
     /* The answers of a large fleet can fill the queue of a member. */
     if (cause == DECREE_ETOO_MANY_REQUESTS) {
         return V3_TIMEOUT_MS;

@@ -3,7 +3,7 @@
  * concerns. A rollback must not wait for an upgrade, and only warns. */
 #include "stages.h"
 
-#define OLDEST_AGENT "0.8.0"
+#define OLDEST_AGENT "0.9.0"
 
 static bool is_concerned(const struct changeset *c, const char *host)
 {

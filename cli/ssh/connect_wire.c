@@ -11,16 +11,6 @@
 
 /* ---- the hello ---- */
 
-static bool has_port(const struct connect_hello *hello, uint32_t port)
-{
-    for (size_t i = 0; i < hello->n_ports; i++) {
-        if (hello->ports[i] == port) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool connect_hello_allows(const struct connect_hello *hello, struct bytes host, uint32_t port)
 {
     for (size_t i = 0; i < hello->n_endpoints; i++) {
@@ -28,17 +18,7 @@ bool connect_hello_allows(const struct connect_hello *hello, struct bytes host, 
             return true;
         }
     }
-    return has_port(hello, port);
-}
-
-void connect_hello_add_port(struct connect_hello *hello, uint16_t port)
-{
-    if (port == 0 || has_port(hello, port)) {
-        return;
-    }
-    if (hello->n_ports < CONNECT_PORTS_MAX) {
-        hello->ports[hello->n_ports++] = port;
-    }
+    return false;
 }
 
 static bool is_host_word(struct bytes host)
@@ -69,9 +49,6 @@ void connect_hello_write(const struct connect_hello *hello, struct strbuf *out)
     strbuf_append_str(out, MARK);
     for (const char *c = hello->name; *c != '\0'; c++) {
         strbuf_append_char(out, isgraph((unsigned char)*c) ? *c : '?');
-    }
-    for (size_t i = 0; i < hello->n_ports; i++) {
-        strbuf_printf(out, " %u", hello->ports[i]);
     }
     for (size_t i = 0; i < hello->n_endpoints; i++) {
         strbuf_printf(out, " %s:%u", hello->endpoints[i].host, hello->endpoints[i].port);
@@ -105,9 +82,7 @@ static void add_word(struct connect_hello *hello, struct bytes word)
         port_at--;
     }
     port = parse_port(bytes_skip(word, port_at));
-    if (port_at == 0) {
-        connect_hello_add_port(hello, port);
-    } else {
+    if (port_at > 0) {
         connect_hello_add_endpoint(hello, bytes_make(word.data, port_at - 1), port);
     }
 }

@@ -3,10 +3,9 @@
  *
  * `decree connect` begins with a line of text, its hello. A login script may print before it:
  *
- *     decree-connect-1 NAME PORT... HOST:PORT...
+ *     decree-connect-1 NAME HOST:PORT...
  *
- * It leads to each HOST:PORT, and nowhere else. Release 0.8.0 also lists each PORT to which it
- * leads on any host.
+ * It leads to each HOST:PORT, and nowhere else.
  *
  * Frames follow in both directions. A frame has a type of one byte, then stream, number and length
  * of four bytes each, and then the payload. A reader ignores unknown types. */
@@ -17,7 +16,6 @@
 
 enum {
     CONNECT_NAME_BYTES_MAX = 255, /* as in DNS */
-    CONNECT_PORTS_MAX = 16,
     CONNECT_ENDPOINTS_MAX = 64,
     CONNECT_PAYLOAD_BYTES_MAX = 32 * 1024,
     CONNECT_WINDOW_BYTES = 2 * 1024 * 1024, /* the first credit of a stream; as in OpenSSH */
@@ -32,8 +30,6 @@ struct connect_endpoint {
 
 struct connect_hello {
     char name[CONNECT_NAME_BYTES_MAX + 1]; /* of the host in Decree */
-    uint16_t ports[CONNECT_PORTS_MAX];     /* of any host */
-    size_t n_ports;
     struct connect_endpoint endpoints[CONNECT_ENDPOINTS_MAX];
     size_t n_endpoints;
 };
@@ -54,9 +50,7 @@ struct frame {
 };
 
 bool connect_hello_allows(const struct connect_hello *hello, struct bytes host, uint32_t port);
-/* Ignores a repeated port, and ports beyond the maximum. */
-void connect_hello_add_port(struct connect_hello *hello, uint16_t port);
-/* Likewise. */
+/* Ignores a repeated endpoint, and endpoints beyond the maximum. */
 void connect_hello_add_endpoint(struct connect_hello *hello, struct bytes host, uint16_t port);
 void connect_hello_write(const struct connect_hello *hello, struct strbuf *out);
 /* Returns the number of bytes up to the end of the hello, or 0 if the input has none yet. */

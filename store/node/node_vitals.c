@@ -135,8 +135,6 @@ void node_vitals_fill(const struct node *n, struct store_metrics *m)
         .quota_bytes = m->quota_bytes,
         .disk_bytes = n->vitals.disk_bytes,
         .disk_free_bytes = n->vitals.disk_free_bytes,
-        .format_known = 2, /* a member of 0.8.0 takes no group until the others report this */
-        .format_used = 2,
         .repairing = m->repairing,
         .disk_full = m->disk_full};
 }

@@ -67,7 +67,6 @@ static void add_own_member(struct connect_hello *hello, const struct this_host *
     }
 }
 
-/* A command of 0.8.0 reads only the first 16 addresses, so the members come first. */
 static struct connect_hello describe_this_host(void)
 {
     struct this_host *host = this_host_new();

@@ -320,8 +320,10 @@ static void describe_vitals(struct wire *w, void *object)
     wire_bool(w, &v->repairing);
     wire_bool(w, &v->disk_full);
     if (!w->reads || dec_left(&w->d) > 0) {
-        wire_varint(w, &v->format_known);
-        wire_varint(w, &v->format_used);
+        uint64_t unused = 0; /* two reserved places, after which new figures belong */
+
+        wire_varint(w, &unused);
+        wire_varint(w, &unused);
     }
     w->d.p = w->d.end; /* skips the figures of a newer version */
 }

@@ -8,7 +8,7 @@ from unittest import mock
 
 from cluster import TOP
 
-PREVIOUS = "49401f50"
+PREVIOUS, PREVIOUS_NUMBER = "55ceb05e", "0.9.0"
 
 
 def release(name):

@@ -5,7 +5,7 @@ import unittest
 
 from cluster import environment, until
 from secure_lab import flags
-from signed_lab import SITE_KEYS, SignedLab
+from signed_lab import SignedLab
 from site_lab import LIMIT_S, REFUSED
 
 
@@ -46,18 +46,6 @@ class Writes(unittest.TestCase):
         told = lab.run("put", "/_host/h1/.site/list", "x", code=1)
         self.assertIn("decree apply derives", told)
         self.assertNotIn("unsigned =", told)
-
-    def test_an_unchanged_apply_repairs_the_scopes(self):
-        lab = self.lab
-        lab.set_signers("ann")
-        lab.apply()
-        for stale in None, b"{}":
-            lab.forge_keys({SITE_KEYS + b"signed-scopes": stale})
-            lab.apply(by=None)
-            self.assertIn("would ignore", lab.run("put", "/web/a", "two", code=1))
-        revision = lab.revision()
-        lab.apply()
-        self.assertEqual(lab.revision(), revision + 2)  # it has taken the lock, and given it back
 
     def test_an_unsigned_site_costs_no_request_and_no_denial(self):
         lab, hook = self.lab, self.add_hook()

@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import unittest
 
-from releases import PREVIOUS, programs_of
+from releases import PREVIOUS, PREVIOUS_NUMBER, programs_of
 from shipped_units import wait
 from ssh_hosts import SshCase
 
@@ -190,12 +190,12 @@ class InstallHosts(SshCase):
         workers = [run(host, "pgrep -x nginx") for host in self.hosts]
         run(web3, "systemctl stop decreed.socket decreed")
         self.assertIn("not healthy", self.install("--yes web1 web2", 1))
-        self.assertIn("0.8.0", run(web1, "decree version"))
+        self.assertIn(PREVIOUS_NUMBER, run(web1, "decree version"))
         run(web3, "systemctl start decreed")
         wait(web1, "/usr/local/bin/decree status")
         self.assertRegex(self.install(f"--yes {self.names}"), "one at a time: web1 web2 web3\n.*web4\n  link")
         self.type("old/bin/decree status && decree status --to web2")
-        wait(web1, "/usr/local/bin/decree hosts >/tmp/hosts && ! grep -F 0.8.0 /tmp/hosts")
+        wait(web1, f"/usr/local/bin/decree hosts >/tmp/hosts && ! grep -F {PREVIOUS_NUMBER} /tmp/hosts")
         self.assertEqual([run(host, "pgrep -x nginx") for host in self.hosts], workers)
         self.expect_site("hello", "web1 web2 web3")
 

@@ -25,8 +25,8 @@ TEST(wire, a_hello_is_found_behind_any_noise_and_only_when_complete)
         unsigned seed = i;
         size_t end;
 
-        for (int n = rand_r(&seed) % (2 * CONNECT_PORTS_MAX); n > 0; n--) {
-            connect_hello_add_port(&sent, (uint16_t)rand_r(&seed));
+        for (int n = rand_r(&seed) % (2 * CONNECT_ENDPOINTS_MAX); n > 0; n--) {
+            connect_hello_add_endpoint(&sent, BYTES_LITERAL("store"), (uint16_t)rand_r(&seed));
         }
         append_random(&seed, i, &text);
         connect_hello_write(&sent, &text);
@@ -35,7 +35,7 @@ TEST(wire, a_hello_is_found_behind_any_noise_and_only_when_complete)
         assert_int_equal(connect_hello_parse(bytes_make(text.data, end - 1), &found), 0);
         assert_int_equal(connect_hello_parse(strbuf_bytes(&text), &found), end);
         assert_string_equal(found.name, "web?1");
-        assert_memory_equal(found.ports, sent.ports, sizeof(sent.ports));
+        assert_memory_equal(found.endpoints, sent.endpoints, sizeof(sent.endpoints));
     }
 }
 
@@ -45,7 +45,7 @@ TEST(wire, an_endpoint_allows_its_port_only_on_its_host)
 
     (void)connect_hello_parse(
         BYTES_LITERAL("decree-connect-1 a 2379 store:443 ::1:8443\n"), &hello);
-    assert_true(connect_hello_allows(&hello, BYTES_LITERAL("wiki"), 2379));
+    assert_false(connect_hello_allows(&hello, BYTES_LITERAL("wiki"), 2379));
     assert_true(connect_hello_allows(&hello, BYTES_LITERAL("store"), 443));
     assert_true(connect_hello_allows(&hello, BYTES_LITERAL("::1"), 8443));
     assert_false(connect_hello_allows(&hello, BYTES_LITERAL("wiki"), 443));

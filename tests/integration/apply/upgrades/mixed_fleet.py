@@ -6,7 +6,7 @@ import unittest
 from unittest import mock
 
 from cluster import until
-from releases import PREVIOUS, programs_of
+from releases import PREVIOUS, PREVIOUS_NUMBER, programs_of
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
@@ -37,7 +37,7 @@ class MixedFleet(unittest.TestCase):
             agent.process.kill()  # its sign of life stays, with the summary
             agent.stop()
             agent.start("--services-from-store")
-        until(LIMIT_S, "it reports", lambda: lab.store.attempt("hosts").stdout.count("0.8.0") == 3, 0.1)
+        until(LIMIT_S, "it reports", lambda: lab.store.attempt("hosts").stdout.count(PREVIOUS_NUMBER) == 3, 0.1)
         self.assertNotIn("is in use", agent.log())
         self.change_and_refuse(lab, "downgraded")
 

@@ -1,4 +1,4 @@
-"""A cluster of the previous release has all that an apply now stops for. It keeps running after the upgrade."""
+"""A cluster of 0.8.0 has all that an apply now stops for. It keeps running after the upgrade."""
 
 import os
 import pathlib
@@ -7,9 +7,10 @@ from unittest import mock
 
 from cluster import until
 from hazards import PASSWORD, PRIVATE_KEY, STOPPED, install, secrets, service
-from releases import PREVIOUS, programs_of
+from releases import programs_of
 from site_lab import LIMIT_S, SiteLab
 
+RELEASE_WITHOUT_STOPS = "49401f50"
 NAMES = "app", "db", "cert", "key", "admin", "left", "sudo", "shop"
 
 
@@ -42,7 +43,7 @@ class OldHazards(unittest.TestCase):
         until(LIMIT_S, "it reports its files", lambda: self.lab.store.attempt("get", "_decree/hosts/a").stdout.count("public secret") == 3, 0.1)
 
     def test_they_block_nothing_but_their_own_change(self):
-        with mock.patch.dict(os.environ, DECREE_BIN=programs_of(PREVIOUS)):
+        with mock.patch.dict(os.environ, DECREE_BIN=programs_of(RELEASE_WITHOUT_STOPS)):
             self.make_old_cluster()
         lab, before = self.lab, self.files()
         self.upgrade()
