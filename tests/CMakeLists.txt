@@ -13,11 +13,11 @@ set(plain_bin ${CMAKE_SOURCE_DIR}/build/quick/bin)
 
 decree_unit_test(saved_forms LIBS decree_agent decree_cli)
 
-decree_test(tidy COMMAND ${here}/tidy)
-decree_test(layout DIRECTORY ${CMAKE_SOURCE_DIR}
+decree_test(tidy SUBJECTS source COMMAND ${here}/tidy)
+decree_test(layout SUBJECTS source DIRECTORY ${CMAKE_SOURCE_DIR}
     COMMAND ${here}/layout base fleet store client templates hooks agent cli daemon gateways)
 # clang-tidy reads one file after another, which can take over ten minutes on a busy machine.
-decree_test(lint NEEDS decree_proto TIMEOUT 1800 COMMAND ${here}/lint/run ${CMAKE_BINARY_DIR})
+decree_test(lint SUBJECTS source NEEDS decree_proto TIMEOUT 1800 COMMAND ${here}/lint/run ${CMAKE_BINARY_DIR})
 set_tests_properties(lint PROPERTIES COST 100) # so it begins first
 
 # Tests preload these libraries into members. add_library would build them with sanitizers and as PIE,
@@ -39,11 +39,16 @@ decree_executable(unreadable_entry SOURCES integration/lib/unreadable_entry.c LI
 # ---- tests through real processes ----
 
 # NAME.py below tests/integration runs as integration/NAME. All its directories are one search path
-# for modules. Further arguments go to decree_test.
+# for modules. The directory of its first module gives a test its subjects. Further arguments go to
+# decree_test.
 file(GLOB python_path ${here}/integration/* ${here}/integration/apply/*)
 list(JOIN python_path ":" python_path)
 function(decree_python_test name cases)
-    decree_test(${name} ${ARGN} NEEDS ${programs}
+    string(REGEX MATCH "^[^.;]+" module "${cases}")
+    file(GLOB source ${here}/integration/*/${module}.py ${here}/integration/apply/*/${module}.py)
+    cmake_path(GET source PARENT_PATH directory)
+    decree_subjects_of(${directory} subjects)
+    decree_test(${name} ${ARGN} NEEDS ${programs} SUBJECTS ${subjects}
         ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin DECREE_RELEASE_BIN=${release_bin} PYTHONPATH=${python_path}
         COMMAND ${python} ${here}/integration/lib/run_cases.py ${cases})
     set_tests_properties(${name} PROPERTIES COST 10) # they take longest, so they begin early
@@ -58,7 +63,7 @@ include(quick.cmake)
 file(GLOB main_job CONFIGURE_DEPENDS integration/agent/*.py)
 list(TRANSFORM main_job REPLACE ".*/(.*)[.]py" "\\1")
 foreach(name ${main_job} cli_errors cli_help cli_kv cli_status cli_this_host cli_users cli_watch decreed_refuses
-        journal newer_formats saved_files)
+        host_programs journal newer_formats saved_files screens)
     decree_integration_test(${name})
 endforeach()
 
@@ -80,7 +85,7 @@ decree_integration_test(write_once)
 decree_python_test(integration/kill9_cluster_short kill9_cluster ENV DECREE_KILL9_SECONDS=20)
 decree_integration_test(builds BUILDS NEEDS ${gateways})
 decree_integration_test(etcd_move LONG TIMEOUT 1800)
-decree_test(integration/kube_apiserver LONG NEEDS ${programs} TIMEOUT 900
+decree_test(integration/kube_apiserver SUBJECTS cluster LONG NEEDS ${programs} TIMEOUT 900
     ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin PYTHONPATH=${python_path}
     COMMAND ${python} ${here}/integration/cluster/kube_apiserver.py)
 decree_integration_test(rollout_waits LONG TIMEOUT 1800)
@@ -108,37 +113,37 @@ foreach(list ${own_lists})
 endforeach()
 
 # What packaging/quickstart shows on real nginx.
-decree_test(quickstart QUICK NEEDS ${programs}
+decree_test(quickstart SUBJECTS apply packaging QUICK NEEDS ${programs}
     COMMAND ${python} ${CMAKE_SOURCE_DIR}/packaging/demo/tour.py --once --bin ${CMAKE_BINARY_DIR}/bin)
 decree_integration_test(demo_faults)
 decree_integration_test(guest)
 
-decree_test(integration/upgrade LONG NEEDS ${programs} TIMEOUT 1800
+decree_test(integration/upgrade SUBJECTS upgrades LONG NEEDS ${programs} TIMEOUT 1800
     COMMAND ${python} ${here}/upgrade --writes 60 --new ${CMAKE_BINARY_DIR}/bin)
-decree_test(integration/upgrade_short NEEDS ${programs} TIMEOUT 1800
+decree_test(integration/upgrade_short SUBJECTS upgrades NEEDS ${programs} TIMEOUT 1800
     COMMAND ${python} ${here}/upgrade --short --writes 20 --new ${CMAKE_BINARY_DIR}/bin)
 set_tests_properties(integration/upgrade_short PROPERTIES COST 100) # builds the previous release
 
 # ---- other compilers and systems ----
 
 foreach(kind tsan sim clang debian13 armhf arm64)
-    decree_test(build/${kind} BUILDS TIMEOUT 2400 COMMAND ${here}/other-build ${kind})
+    decree_test(build/${kind} SUBJECTS packaging BUILDS TIMEOUT 2400 COMMAND ${here}/other-build ${kind})
     set_tests_properties(build/${kind} PROPERTIES PROCESSORS 2 RESOURCE_LOCK compiler)
 endforeach()
 
 # ---- short runs of the programs in tests/chaos and tests/bench ----
 
 # They are skipped without root, network namespaces or loop mounts. Sanitizers distort time and memory.
-set(sanitized SOAK NEEDS ${programs} history_check ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin COMMAND ${python})
-set(released SOAK RELEASE ${programs} decree-bench ENV DECREE_BIN=${release_bin} COMMAND ${python})
+set(sanitized SOAK SUBJECTS chaos NEEDS ${programs} history_check ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin COMMAND ${python})
+set(released SOAK SUBJECTS chaos RELEASE ${programs} decree-bench ENV DECREE_BIN=${release_bin} COMMAND ${python})
 
 decree_test(integration/chaos ${sanitized} ${here}/chaos/chaos --minutes 1.1 --callers 2 --shortest 0.6
     --longest 2 --options "--snapshot-count=500 --heartbeat-interval=30 --election-timeout=300")
 decree_test(integration/chaos_tls ${sanitized} ${here}/chaos/chaos --tls --minutes 1.1 --callers 2 --shortest 0.6
     --longest 2 --options "--snapshot-count=500 --heartbeat-interval=30 --election-timeout=300")
-decree_test(integration/host_outages ${sanitized} ${here}/chaos/host_outages --steps 6)
-decree_test(integration/rival_applies ${sanitized} ${here}/chaos/rival_applies --seeds 40)
-decree_test(integration/host_churn ALONE ${released} ${here}/chaos/host_churn)
+decree_test(integration/host_outages SUBJECTS apply ${sanitized} ${here}/chaos/host_outages --steps 6)
+decree_test(integration/rival_applies SUBJECTS apply ${sanitized} ${here}/chaos/rival_applies --seeds 40)
+decree_test(integration/host_churn SUBJECTS apply ALONE ${released} ${here}/chaos/host_churn)
 decree_test(integration/power_cuts ${sanitized} ${here}/chaos/power_cuts --cuts 30 --of-three 4)
 decree_test(integration/bit_flips ${sanitized} ${here}/chaos/bit_flips --flips 60 --of-three 12
     --refusals-allowed)

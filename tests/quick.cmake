@@ -9,6 +9,18 @@ endfunction()
 quick_test(apply
     apply_canaries.Canaries.test_each_kind_has_a_canary_and_all_go_back_together
     rollback_files.Reverts.test_added_files_go_and_adopted_files_and_modes_come_back)
+# The main outcomes of an apply: excuses, absent hosts, and what stops a version.
+quick_test(apply_verdicts
+    verdict_rules.EditedHost verdict_rules.AbsentGroup verdict_rules.NewHost
+    confirmations.SilentHost.test_a_version_that_no_known_host_has_taken_is_stored_with_exit_code_7
+    confirmations.Excuses.test_a_program_that_a_failed_apply_has_left_down_is_no_excuse
+    confirmations.Excuses.test_a_failing_service_does_not_excuse_its_neighbour)
+quick_test(apply_failures
+    apply_outcomes.Outcomes.test_a_value_that_takes_its_host_down_is_a_refusal
+    apply_outcomes.Outcomes.test_the_plan_stops_only_its_own_bad_members
+    apply_verdicts.Verdicts.test_only_the_changed_services_decide
+    rollback_rules.Hosts.test_two_failing_commands_stop_it_at_the_canary
+    rollback_rules.LateHost)
 quick_test(templates
     rendering.Files.test_a_file_without_keys_has_the_facts_of_its_host
     rendering.Dialect.test_computed_names_are_followed_and_a_missing_key_is_a_state

@@ -1,6 +1,7 @@
 decree_integration_test(groups)
 decree_integration_test(fleet_page LONG)
 decree_integration_test(site_page LONG)
+decree_integration_test(page_verdicts LONG)
 decree_integration_test(many_hosts LONG)
 decree_python_test(integration/own_page own_page.Guards)
 decree_python_test(integration/own_page_browser own_page.InChromium LONG)

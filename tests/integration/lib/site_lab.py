@@ -19,7 +19,7 @@ from site_folder import write_files
 LIMIT_S = 60
 REFUSED, TIME_IS_OVER = 6, 7
 # A command prints these lines only if it waits for some seconds, so a test that saw them would judge a time.
-PROGRESS_LINE = re.compile(r"^.* \(\d+ of \d+ hosts have the change\)\n", re.MULTILINE)
+PROGRESS_LINE = re.compile(r"^(.* \(\d+ of \d+ hosts have the change\)|waiting  .* still runs?)\n", re.MULTILINE)
 
 
 class SiteLab(Lab):
