@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "apply_seen.h"
 #include "apply_setups.h"
 #include "apply_state.h"
 #include "outcomes.h"
@@ -275,7 +276,7 @@ static int end_apply(struct apply *a, struct followed end)
     } else if (end.wants_revert && (!a->has_refused_puts || a->options.reverts_on_refusal)) {
         go_back(a);
     } else if (end.code == EXIT_DONE && !a->result.is_changed && a->policy.writes) {
-        unwritten_resolve(a->cli->rpc, a->store.head->number);
+        unwritten_resolve(a->cli->rpc, a->store.head->number, apply_seen_note(a));
     }
     return end.code;
 }

@@ -25,8 +25,9 @@ void unwritten_take(struct versions *ret, const json_t *pairs);
 void unwritten_write(struct rpc *rpc, struct version_record record, json_t *further_consume);
 /* The same for a restart. */
 void restarts_write(struct rpc *rpc, struct version_record record, json_t *further_consume);
-/* This version has been applied again with success, so the last failure is history. */
-void unwritten_resolve(struct rpc *rpc, int64_t version);
+/* This version has been applied again with success, so the last failure is history. The array
+ * has further operations, which share the round trip. */
+void unwritten_resolve(struct rpc *rpc, int64_t version, json_t *further_consume);
 
 /* A put, the caller's. part: VERSIONS_REPORT_DIFF or VERSIONS_REPORT_HOSTS. */
 json_t *report_operation(int64_t time_ms, const char *part, const char *text);

@@ -53,6 +53,7 @@ class RoundTrips(apply_bakes_lab.BakeCase):
         self.begin(*"abc")
         self.link = self.enterContext(contextlib.closing(FlakyLink(self.lab.store.client_port)))
         self.afar = ["--endpoints", self.link.url, *self.lab.login("deployer", "_deploy")]
+        self.lab.apply(*self.afar)  # so this user has seen the site
 
     def expect_at_most(self, n, *words, connections=1):
         before = len(self.link.sockets)
@@ -71,7 +72,7 @@ class RoundTrips(apply_bakes_lab.BakeCase):
     def test_the_daily_commands_on_an_old_site(self):
         for _ in range(8):
             self.write_tree(1)
-            self.lab.apply()
+            self.lab.apply(*self.afar)
         self.lab.write({"values.yaml": "web/a: three"})
         self.expect_at_most(12, "plan")
         self.expect_at_most(24, "apply", "--yes")
@@ -79,6 +80,22 @@ class RoundTrips(apply_bakes_lab.BakeCase):
         self.expect_at_most(7, "status", connections=2)
         self.expect_at_most(5, "hosts")
         self.expect_at_most(5, "why", "a")
+
+    def test_the_stops_for_unseen_work_need_no_round_trip(self):
+        def count(*words):
+            return round_trips(self.lab.apply(*words, "--debug", *self.afar))
+
+        self.lab.write({"site.conf": "", "values.d/own.yaml": "web/own: 1"})
+        self.lab.apply(*self.afar)
+        unchanged = count()
+        for number in 1, 2, 3:
+            self.lab.write({"values.d/other.yaml": f"web/other: {number}"})
+            self.lab.apply("--overwrite")
+        self.lab.run("rollback", "--yes")
+        self.lab.write({"values.d/other.yaml": "web/other: 2", "values.d/own.yaml": "web/own: 2"})
+        self.assertEqual(count("--dry-run", "--no-plan"), count("--dry-run", "--no-plan", "--base", str(self.lab.versions()[0])))
+        self.lab.write({"values.d/own.yaml": "web/own: 1"})
+        self.assertEqual(count(), unchanged)
 
     def test_30_permissions_and_30_secrets(self):
         self.lab.write({"site.conf": "secret = /db/password\nsecret = /certs/\n"})
@@ -142,6 +159,7 @@ class SignedRoundTrips(unittest.TestCase):
     def test_the_daily_commands(self):
         lab = self.enterContext(SignedLab()).begin()
         afar = ["--endpoints", lab.store.url, *lab.login("deployer", "_deploy")]
+        lab.apply(*afar)
         lab.set_value("two")
         for limit, *words in (24, "apply", "--yes"), (24, "rollback", "--yes"), (8, "status"), (4, "put", "/web/up/x", "b1"):
             told = lab.run(*words, "--debug", *afar, cwd=lab.site)
