@@ -6,6 +6,7 @@
     random_histories.py 1-9 --team     runs seeds in which three users apply and roll back; --signed-team signs their site
     random_histories.py 1-9 --etcd     runs seeds on three members of the first etcd on the PATH, with TLS
     random_histories.py 1-9 --rollbacks [signed|etcd]   runs seeds with puts and secrets between versions and their rollbacks
+    random_histories.py 1-9 --checkouts   runs seeds with two checkouts of git and a job; they need no host
     random_histories.py 17 --shrink    prints the fewest steps that still fail
     random_histories.py FILE --logs    replays the steps in a file, and prints the logs of a failure
     random_histories.py FILE --record DIR   writes the output and the writes of each command to DIR; compare two builds with diff -r
@@ -28,6 +29,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "lib"))
 
 import machine
 from etcd_lab import EtcdLab, use_etcd_3_5
+from history_checkouts import CheckoutRun, checkout_history_of
 from history_etcd import EtcdRun, etcd_history_of
 from history_record import recording
 from history_rollback import RollbackRun, rollback_history_of
@@ -50,6 +52,8 @@ def failure_of(history, shows_logs=False, record=None):
         make_lab, make_run = functools.partial(EtcdLab, 3, has_tls=True), EtcdRun
     if "rollbacks" in history:
         make_run = functools.partial(RollbackRun, is_signed="signed" in history, is_on_etcd="etcd" in history)
+    if "checkouts" in history:
+        make_run = CheckoutRun
     try:
         with contextlib.redirect_stdout(sys.stdout if shows_logs else io.StringIO()), make_lab() as lab:
             run = make_run(lab)
@@ -101,6 +105,9 @@ class Histories(unittest.TestCase):
         for kind in "", "signed":
             self.hold(expand(os.environ.get("DECREE_SEEDS", "1-2")), functools.partial(rollback_history_of, kind=kind))
 
+    def test_checkout_histories_hold(self):
+        self.hold(expand(os.environ.get("DECREE_SEEDS", "1-3")), checkout_history_of)
+
     def test_etcd_histories_hold(self):
         with use_etcd_3_5():
             self.hold(expand(os.environ.get("DECREE_SEEDS", "1-2")), etcd_history_of)
@@ -121,6 +128,7 @@ def main():
     parser.add_argument("--team", dest="generate", action="store_const", const=team_history_of)
     parser.add_argument("--signed-team", dest="generate", action="store_const", const=signed_team_history_of)
     parser.add_argument("--etcd", dest="generate", action="store_const", const=etcd_history_of)
+    parser.add_argument("--checkouts", dest="generate", action="store_const", const=checkout_history_of)
     parser.add_argument("--rollbacks", nargs="?", const="", choices=["", "signed", "etcd"])
     args = parser.parse_args()
     if args.rollbacks is not None:
