@@ -10,6 +10,7 @@ decree_library(hooks
         unit_file.c units/unit_check.c units/unit_helper.c units/unit_judge.c units/unit_plan.c
         units/unit_dependents.c units/unit_jobs.c units/unit_notes.c units/unit_remarks.c units/unit_rules.c
         units/unit_swap.c units/unit_tasks.c units/job_judge.c units/job_results.c
+        units/timer_guard.c units/timer_rules.c
     LIBS decree_base PkgConfig::UV PkgConfig::SYSTEMD)
 decree_unit_test(calendar LIBS decree_hooks)
 decree_unit_test(job_shell LIBS decree_hooks)
@@ -24,5 +25,6 @@ decree_fuzzer(haproxy_answers LIBS decree_hooks)
 decree_fuzzer(master_log LIBS decree_hooks)
 decree_fuzzer(unit_state LIBS decree_hooks)
 decree_unit_test(unit_file LIBS decree_hooks)
+decree_unit_test(timer_rules LIBS decree_hooks)
 decree_unit_test(unit_rules LIBS decree_hooks)
 decree_fuzzer(unit_file LIBS decree_hooks)

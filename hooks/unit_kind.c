@@ -1,6 +1,7 @@
 /* No setting marks a unit of Type=simple that only does some work, so its last run must tell. */
 #include "unit_kind.h"
 
+#include <fnmatch.h>
 #include <signal.h>
 #include <uv.h>
 
@@ -169,4 +170,57 @@ bool unit_is_stopped_daemon(struct unit u)
         return false;
     }
     return has_settings_of_daemon(u) || !has_ended_by_itself(u);
+}
+
+/* ---- its past ---- */
+
+static uint64_t age_us(struct unit u, const char *timestamp)
+{
+    const uint64_t then_us = unit_number(u, OF_UNIT, timestamp, 't'), now_us = uv_hrtime() / 1000;
+
+    return then_us != 0 ? MAX(now_us, then_us + 1) - then_us : 0;
+}
+
+uint64_t unit_start_age_us(struct unit u)
+{
+    return age_us(u, "InactiveExitTimestampMonotonic");
+}
+
+uint64_t unit_end_age_us(struct unit u)
+{
+    return age_us(u, "InactiveEnterTimestampMonotonic");
+}
+
+/* ---- its environment ---- */
+
+/* The setting may have wildcards, and either side may lead through a symbolic link. */
+static bool names_file(const char *setting, const char *path)
+{
+    _cleanup_free_ char *named = NULL, *written = NULL;
+
+    if (fnmatch(setting, path, FNM_PATHNAME | FNM_PERIOD) == 0) {
+        return true;
+    }
+    named = realpath(setting, NULL);
+    written = named != NULL ? realpath(path, NULL) : NULL;
+    return written != NULL && strcmp(named, written) == 0;
+}
+
+bool unit_reads_environment(struct unit u, const struct str_list *paths)
+{
+    _cleanup_message_ sd_bus_message *files =
+        unit_value(u, OF_SERVICE, "EnvironmentFiles", "a(sb)");
+    const char *setting;
+
+    if (files == NULL || sd_bus_message_enter_container(files, 'a', "(sb)") <= 0) {
+        return false;
+    }
+    while (sd_bus_message_read(files, "(sb)", &setting, NULL) > 0) {
+        for (size_t i = 0; i < paths->n; i++) {
+            if (names_file(setting, paths->items[i])) {
+                return true;
+            }
+        }
+    }
+    return false;
 }

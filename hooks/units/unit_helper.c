@@ -9,6 +9,7 @@
 
 #include "file.h"
 #include "job_judge.h"
+#include "timer_guard.h"
 #include "unit_check.h"
 #include "unit_jobs.h"
 #include "unit_judge.h"
@@ -102,12 +103,52 @@ static void reload_daemon(const struct unit_host *h)
     }
 }
 
+static void guard_timer(struct helper *h, const char *timer)
+{
+    struct err e = {0};
+
+    if (timer_guard_begin(h->host.service, timer, &e) < 0) {
+        (void)fputs(e.text, stderr);
+        _exit(1);
+    }
+    h->tasks.needs_daemon_reload = true;
+}
+
+static bool starts_timer_again(const struct helper *h, const struct unit_task *t)
+{
+    const struct unit u = {h->host.bus, t->unit};
+
+    if (!unit_name_is(u.name, ".timer") || !unit_task_starts(t) || unit_is_active(u)) {
+        return false;
+    }
+    return t->run == RUN_RESTART || unit_start_age_us(u) != 0;
+}
+
+/* A command of the service may restart a timer too. */
+static void guard_timers(struct helper *h)
+{
+    for (size_t i = 0; i < h->tasks.n; i++) {
+        if (starts_timer_again(h, &h->tasks.list[i])) {
+            guard_timer(h, h->tasks.list[i].unit);
+        }
+    }
+    for (const struct unit_use *use = h->named.uses; use < h->named.uses + h->named.n; use++) {
+        const struct unit u = {h->host.bus, use->unit};
+        const bool may_restart = (use->verb & UNIT_MAY_RESTART) != 0;
+
+        if (may_restart && unit_name_is(u.name, ".timer") && unit_is_active(u)) {
+            guard_timer(h, u.name);
+        }
+    }
+}
+
 static void apply(struct helper *h, bool restarts_all)
 {
     for (size_t i = 0; h->is_live && i < h->tasks.n; i++) {
         spare_if_stopped(h, &h->tasks.list[i]);
     }
     finish_stops(h);
+    guard_timers(h);
     for (size_t i = 0; i < h->tasks.n; i++) {
         settle_links(h, &h->tasks.list[i]);
     }
@@ -176,6 +217,9 @@ static void end_tasks(const struct helper *h)
 
 static void judge(struct helper *h)
 {
+    if (timer_guard_end(h->host.service)) {
+        reload_daemon(&h->host);
+    }
     if (h->is_back) {
         resume_changed(&h->host);
     }

@@ -2,14 +2,12 @@
 #include "unit_jobs.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
-#include <sys/stat.h>
 #include <uv.h>
 
+#include "timer_guard.h"
 #include "unit_file.h"
 
-#define TIMER_STAMPS "/var/lib/systemd/timers"
 #define STOP_TIMEOUT_US (UINT64_C(100) * 1000 * 1000) /* systemd's default is 90 s */
 
 enum { SOCKET_TRIES = 5, MISSING_UNIT_MS = 10 * 1000, POLL_MS = 200 };
@@ -73,14 +71,6 @@ void unit_jobs_stop(const struct unit_host *h, const struct str_list *units)
 
 /* ---- starting ---- */
 
-/* A persistent timer fires at its start if a due time lies after its stamp. */
-static void skip_missed_times(const char *timer)
-{
-    _cleanup_free_ char *stamp = xasprintf(TIMER_STAMPS "/stamp-%s", timer);
-
-    (void)utimensat(AT_FDCWD, stamp, NULL, 0);
-}
-
 static bool can_start(struct unit u)
 {
     return !unit_is_masked(u) && !unit_is_missing(u) && !unit_is_job(u);
@@ -92,8 +82,8 @@ static struct unit_request begin_task(const struct unit_host *h, struct unit_tas
     const struct unit_request job = {
         t->unit, .method = t->run == RUN_RESTART ? "RestartUnit" : "StartUnit"};
 
-    if (unit_name_is(t->unit, ".timer")) {
-        skip_missed_times(t->unit);
+    if (unit_name_is(t->unit, ".timer") && !unit_is_active((struct unit){h->bus, t->unit})) {
+        timer_guard_stamp(t->unit);
     }
     unit_reset_failed((struct unit){h->bus, t->unit});
     t->run = RUN_START;

@@ -13,6 +13,7 @@ static const char *const directories[] = {
     [NOTE_UNWATCHED] = UNIT_TASKS_DIRECTORY "/.unwatched",
     [NOTE_TO_STOP] = UNIT_TASKS_DIRECTORY "/.to-stop",
     [NOTE_JOBS] = UNIT_TASKS_DIRECTORY "/.jobs",
+    [NOTE_STALE] = UNIT_TASKS_DIRECTORY "/.stale",
     [NOTE_STOPPED] = UNIT_TASKS_DIRECTORY "/.stopped",
 };
 

@@ -5,12 +5,13 @@
 #include "str_list.h"
 
 enum unit_note {
-    /* These five have the name of a service, and last until its change is decided. */
+    /* These six have the name of a service, and last until its change is decided. */
     NOTE_CHANGED,     /* they ran before the change, and get new files */
     NOTE_INTERRUPTED, /* they ran before the change, which may have stopped them */
     NOTE_UNWATCHED,   /* they had processes, and systemd would call them active without any */
     NOTE_TO_STOP,     /* for UNITS_STOP */
     NOTE_JOBS,        /* job_judge.h */
+    NOTE_STALE,       /* they restart for a changed environment file */
     /* It has the name of a unit that a change has stopped for good, and lists its dependents. */
     NOTE_STOPPED,
 };

@@ -4,9 +4,11 @@
 #include "unit_plan.h"
 
 #include <systemd/sd-daemon.h>
+#include <uv.h>
 
 #include "crc32c.h"
 #include "file.h"
+#include "timer_rules.h"
 #include "unit_job.h"
 #include "unit_rules.h"
 
@@ -143,6 +145,30 @@ static void plan_also(
     }
 }
 
+static void warn_of_timer(struct unit_plan *p, const struct unit_facts *f)
+{
+    const struct unit timer = {p->host.bus, f->unit};
+    _cleanup_str_list_ struct str_list jobs = unit_texts(timer, OF_UNIT, "Triggers");
+    struct timer_facts facts = {
+        .has_run = unit_start_age_us(timer) != 0, .boot_age_us = uv_hrtime() / 1000};
+    _cleanup_free_ char *setting = NULL, *text = NULL;
+
+    if (jobs.n > 0) {
+        facts.job_start_age_us = unit_start_age_us((struct unit){timer.bus, jobs.items[0]});
+        facts.job_end_age_us = unit_end_age_us((struct unit){timer.bus, jobs.items[0]});
+    }
+    setting = timer_early_setting(&f->after, &facts);
+    if (setting != NULL) {
+        text = xasprintf("this change makes %s start its job, because of %s", f->unit, setting);
+        str_list_put(&p->warnings, text);
+    }
+}
+
+static bool runs_afterwards(const struct unit_facts *f, struct unit_task t)
+{
+    return unit_task_starts(&t) || (f->should_run && t.run < RUN_STOP);
+}
+
 /* systemd enables no alias, such as sshd.service on Debian, and a disabled unit loses its aliases.
  * So the links are a task of the real unit. */
 static void plan_unit(struct unit_plan *p, const struct unit_edit *edit, struct unit_facts *f)
@@ -163,6 +189,9 @@ static void plan_unit(struct unit_plan *p, const struct unit_edit *edit, struct 
     f->will_have_timer = will_have_timer(p, f);
     f->undo = load_undo(p, edit, u.name);
     t = unit_rules_task(f);
+    if (unit_name_is(u.name, ".timer") && runs_afterwards(f, t)) {
+        warn_of_timer(p, f);
+    }
     plan_also(p, edit, f, t.links == LINKS_ENABLE || t.links == LINKS_RENEW);
     save_undo(p, edit, u.name, unit_rules_undo(f, t));
     add_task(u, (struct unit_task){.run = t.run}, &p->tasks);
@@ -235,6 +264,34 @@ static void plan_edit(struct unit_plan *p, const struct unit_edit *edit)
     unit_file_deinit(&f.after);
 }
 
+/* A stopped unit reads its environment at its next start, as does a job. */
+static void plan_stale(struct unit_plan *p, const char *unit)
+{
+    struct unit_facts f = {.unit = unit};
+
+    read_state(&p->host, &p->pending, &f);
+    if (unit_rules_refresh(&f) == RUN_RESTART) {
+        add_task(
+            (struct unit){p->host.bus, unit}, (struct unit_task){.run = RUN_RESTART}, &p->tasks);
+    }
+}
+
+struct str_list unit_plan_find_stale(const struct str_list *units, const struct str_list *paths)
+{
+    _cleanup_(sd_bus_flush_close_unrefp) sd_bus *bus = NULL;
+    struct str_list stale = {0};
+
+    if (units->n == 0 || paths->n == 0 || !unit_plan_is_possible() || manager_open(&bus) < 0) {
+        return stale;
+    }
+    for (size_t i = 0; i < units->n; i++) {
+        if (unit_reads_environment((struct unit){bus, units->items[i]}, paths)) {
+            str_list_put(&stale, units->items[i]);
+        }
+    }
+    return stale;
+}
+
 struct str_list unit_plan_units_of(sd_bus *bus, const char *path)
 {
     _cleanup_free_ char *name = unit_of_path(path);
@@ -288,6 +345,7 @@ void unit_plan_deinit(struct unit_plan *p)
     (void)sd_bus_flush_close_unref(p->host.bus);
     unit_tasks_deinit(&p->pending);
     unit_tasks_deinit(&p->tasks);
+    str_list_deinit(&p->warnings);
 }
 
 bool unit_plan_is_possible(void)
@@ -309,6 +367,9 @@ bool unit_plan_make(struct unit_plan *p)
     p->pending = unit_tasks_load(p->change->state_fd, p->change->service);
     for (size_t i = 0; i < p->change->n; i++) {
         plan_edit(p, &p->change->edits[i]);
+    }
+    for (size_t i = 0; i < p->change->stale.n; i++) {
+        plan_stale(p, p->change->stale.items[i]);
     }
     return true;
 }

@@ -22,7 +22,13 @@ struct unit_change {
     enum unit_direction direction;
     struct unit_edit *edits; /* owned */
     size_t n;
+    struct str_list stale; /* owned; units that restart, as unit_plan_find_stale has found them */
 };
+
+static inline bool unit_change_is_empty(const struct unit_change *c)
+{
+    return c->n == 0 && c->stale.n == 0;
+}
 
 /* Begin with `change` and saves_undo. */
 struct unit_plan {
@@ -30,6 +36,7 @@ struct unit_plan {
     struct unit_host host;     /* it owns the bus */
     struct unit_tasks pending; /* of an earlier swap, which systemd may not show yet */
     struct unit_tasks tasks;
+    struct str_list warnings; /* of timers that would start their jobs early */
     bool saves_undo;
 };
 
@@ -41,6 +48,10 @@ bool unit_plan_make(struct unit_plan *p);
  * looks disabled. */
 bool unit_plan_has_facts(const struct unit_plan *p);
 void unit_plan_deinit(struct unit_plan *p);
+
+/* systemd gives a program its environment only at its start, so a reload would leave it stale.
+ * Returns those of the units that read any of the changed files by EnvironmentFile=. */
+struct str_list unit_plan_find_stale(const struct str_list *units, const struct str_list *paths);
 
 /* The unit of an owned file, or its instances. None if the file is absent. */
 struct str_list unit_plan_units_of(sd_bus *bus, const char *path);

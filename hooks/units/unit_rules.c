@@ -5,6 +5,8 @@
  * A masked unit, the job of a timer, and a unit that is only adopted stay as they are. */
 #include "unit_rules.h"
 
+#include "timer_rules.h"
+
 static bool is_installed_by(const struct unit_facts *f, const struct unit_file *file)
 {
     if (!file->is_owned || file->install.len == 0) {
@@ -68,6 +70,19 @@ static enum unit_run run_of_owned(const struct unit_facts *f)
     return starts ? start_with_settings(f) : RUN_JUDGE;
 }
 
+/* The daemon-reload gives an active timer its other settings, and a due time that is near stays.
+ * But it would fire a timer whose new schedule has a time in the past, so that timer pauses. */
+static enum unit_run run_of_active_timer(const struct unit_facts *f, enum unit_run run)
+{
+    if (run == RUN_STOP) {
+        return run;
+    }
+    if (timer_has_new_schedule(&f->before, &f->after)) {
+        return RUN_RESTART;
+    }
+    return run == RUN_RESTART ? RUN_START : run;
+}
+
 static enum unit_run run_of(const struct unit_facts *f)
 {
     const bool is_owned = f->before.is_owned || f->after.is_owned;
@@ -123,6 +138,9 @@ struct unit_task unit_rules_task(const struct unit_facts *f)
     run = run_of(f);
     if (f->undo.run == RUN_START && run == RUN_STOP) {
         run = start_with_settings(f);
+    }
+    if (f->should_run && unit_name_is(f->unit, ".timer")) {
+        run = run_of_active_timer(f, run);
     }
     if (run == RUN_RESTART && unit_name_is(f->unit, ".target")) {
         run = RUN_START; /* a restart would reach its unchanged parts */

@@ -37,6 +37,7 @@ void unit_change_deinit(struct unit_change *c)
         strbuf_deinit(&c->edits[i].after);
     }
     free(c->edits);
+    str_list_deinit(&c->stale);
 }
 
 /* ---- before the stop ---- */
@@ -61,7 +62,8 @@ bool unit_change_prepare(const struct unit_change *c)
     _cleanup_(unit_plan_deinit) struct unit_plan p = {.change = c};
     _cleanup_str_list_ struct str_list stops = {0};
 
-    if (c->n == 0 || !unit_plan_make(&p) || unit_dependents_note(&p.host, &p.tasks) < 0) {
+    if (unit_change_is_empty(c) || !unit_plan_make(&p) ||
+        unit_dependents_note(&p.host, &p.tasks) < 0) {
         return false;
     }
     stops = list_stops(&p);
@@ -157,18 +159,21 @@ int unit_change_begin(const struct unit_change *c, struct err *reterr)
         c, .saves_undo = c->direction != UNITS_ROLLBACK};
     int rc;
 
-    if (c->n == 0 || !unit_plan_make(&p)) {
+    if (unit_change_is_empty(c) || !unit_plan_make(&p)) {
         return 0;
     }
     if (c->direction != UNITS_ROLLBACK && !unit_plan_has_facts(&p)) {
         return err_set(reterr, -ECONNRESET,
             "systemd has closed the connection before the units were read; try again");
     }
-    p.pending.needs_daemon_reload = true;
+    p.pending.needs_daemon_reload = p.pending.needs_daemon_reload || c->n > 0;
     for (size_t i = 0; i < p.tasks.n; i++) {
         add_to_pending(&p.pending, &p.tasks.list[i]);
     }
-    rc = unit_tasks_save(c->state_fd, c->service, &p.pending);
+    rc = unit_note_add(c->state_fd, NOTE_STALE, c->service, &c->stale);
+    if (rc == 0) {
+        rc = unit_tasks_save(c->state_fd, c->service, &p.pending);
+    }
     if (rc < 0) {
         return err_because(reterr, rc, "cannot note the changed units in the state directory");
     }
