@@ -48,7 +48,7 @@ decree_library(agent
         source/store_link.c source/witness.c
         change/change.c change/change_end.c change/change_file.c change/change_hazards.c change/change_swap.c
         change/change_tests.c change/change_undo.c change/change_units.c change/check_run.c change/check_source.c
-        change/change_edits.c change/edit_advice.c change/change_paths.c change/change_records.c change/file_job.c change/path_work.c
+        change/change_edits.c change/edit_advice.c change/change_paths.c change/change_records.c change/file_access.c change/file_job.c change/path_work.c
         change/instance_check.c change/job_check.c change/saved_values.c change/renderer.c
         change/service_command.c change/service_facts.c change/foreign_path.c change/step_files.c change/setups.c change/shrink_guard.c change/template_edits.c
         drain/drain_ledger.c drain/drains.c
@@ -75,6 +75,7 @@ if(TARGET test_change_faults AND CMAKE_BUILD_TYPE STREQUAL "Quick")
     target_compile_definitions(test_change_faults PRIVATE STRIDE=5)
 endif()
 decree_unit_test(cycle_scenarios LIBS decree_agent)
+decree_unit_test(file_access LIBS decree_agent)
 decree_unit_test(mask LIBS decree_agent)
 decree_unit_test(monitor LIBS decree_agent)
 decree_unit_test(pace LIBS decree_agent)

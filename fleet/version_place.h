@@ -24,4 +24,16 @@ static inline bool version_place_undoes(struct version_place revert, int64_t pla
     return planned_at >= revert.reverts_to && planned_at < end;
 }
 
+/* Returns whether the target of the rollback `revert` lacked the value of a key, which has this
+ * mod_revision. The values that the rollback restores have the revision of its own write, which is
+ * stored_at, or 0 while the rollback is only proposed. */
+static inline bool version_place_lacked(
+    struct version_place revert, int64_t stored_at, int64_t mod_revision)
+{
+    if (mod_revision <= revert.reverts_to) {
+        return false;
+    }
+    return mod_revision <= revert.planned_at || (stored_at != 0 && mod_revision != stored_at);
+}
+
 #endif

@@ -54,6 +54,7 @@ struct version_proof version_proof_parse(struct arena *a, struct bytes text, int
         .reverts_to = field_count(json, "reverts_to"),
         .reverts_until = field_count(json, "reverts_until"),
         .repairs = field_flag(json, "repair"),
+        .protects_secrets = field_flag(json, "protects_secrets"),
         .services = field_texts(a, json, "services"),
         .except = field_texts(a, json, "except"),
         /* A record without "hosts" does not tell absent hosts from unfit hosts, so all hosts of
@@ -79,6 +80,7 @@ char *version_proof_format(const struct version_proof *p)
         (void)json_array_append_new(ids, json_integer(p->deleted[i]));
     }
     field_set_flag(json, "forced", p->is_forced);
+    field_set_flag(json, "protects_secrets", true);
     field_set_texts(json, "versions", p->versions);
     field_set_texts(json, "unfit", p->unfit);
     field_set_texts(json, "settled", p->settled);

@@ -35,7 +35,7 @@ static int look(struct change *c, struct place_dir *d, struct change_file *f, st
     if (rc == 0 && f->record == NULL) {
         change_paths_recall(c, f);
     }
-    change_file_protect_secret(f);
+    change_file_choose_access(c, f);
     if (rc < 0) {
         return rc;
     }
@@ -532,6 +532,7 @@ void change_deinit(struct change *c)
     }
     wanted_paths_replace(&c->paths.wanted, NULL);
     record_set_deinit(&c->paths.kept);
+    str_list_deinit(&c->stale_units);
     free(c->files);
     arena_deinit(&c->memory);
     undo_log_close(&c->log);

@@ -20,7 +20,9 @@
 #define DECREE_AGENT_CHANGE_H
 
 #include "checkpoint.h"
+#include "file_access.h"
 #include "path_work.h"
+#include "str_list.h"
 #include "tree.h"
 #include "version_place.h"
 
@@ -47,6 +49,15 @@ struct change_notes {
                       STATEDIR/replaced under this name */
 };
 
+struct file_secrets {
+    /* Given, and borrowed. */
+    bool needs_mode;          /* the file has a secret, and only its mode can protect that */
+    const int64_t *revisions; /* as secret_revisions in struct rendered_file */
+    size_t n_revisions;
+
+    enum access_cause access; /* found by change_stage */
+};
+
 struct change_file {
     /* The wanted file. Borrowed until change_deinit. */
     const char *dest;
@@ -56,6 +67,7 @@ struct change_file {
     bool is_secret; /* a new file is private, unless attrs has a mode */
     bool has_private_key; /* as in struct rendered_file, as is the next */
     size_t n_secret_lines;
+    struct file_secrets secrets;
     struct file_attrs attrs;
     struct dir_attrs dirs;
     bool makes_dir;
@@ -126,6 +138,9 @@ struct change {
     bool renews_time;       /* a difference in the time alone counts too */
     int64_t repair_revision; /* of a version that replaces the edits so far; or 0 */
     struct version_place version;
+    int64_t stored_at; /* the revision of that version; 0 while it is only proposed */
+    bool is_of_earlier_release; /* that has stored the version, without protects_secrets */
+    bool is_live;               /* only live keys and the catalog have changed */
     int64_t revision;     /* of the store, from which the files were rendered */
     bool is_stale;        /* rendered from what is remembered of the store */
     bool retries_refused; /* an operator asks: is_refused stays false */
@@ -155,6 +170,7 @@ struct change {
     bool is_refused;  /* the same commands have refused exactly these files before */
     bool is_adoption; /* the service is new, and the host has originals of its files */
     bool is_first;    /* the service lacks all its files, so there is nothing to restore */
+    struct str_list stale_units; /* owned; see change_units_find_stale */
 
     /* Private, but for `taken_ms`, `refusal` and `stamp`. */
     struct record_set record;
@@ -203,8 +219,10 @@ bool change_file_is_known(const struct change_file *f);
 bool change_file_adopts(const struct change *c, const struct change_file *f);
 /* Whether the file has been managed until now: by this service, or within the site. */
 bool change_file_is_managed(const struct change *c, const struct change_file *f);
-/* After a look: makes a secret private, unless it has a mode or keeps the mode of a trusted file. */
-void change_file_protect_secret(struct change_file *f);
+/* Whether the host is taking a rollback. Later puts have the same version, but are no part of it. */
+bool change_is_revert(const struct change *c);
+/* After each look: sets the attributes by the rules of file_access.h. */
+void change_file_choose_access(const struct change *c, struct change_file *f);
 /* After a look: an operator has replaced the file of a [unit] with a link to /dev/null. */
 bool change_file_is_masked(const struct change_file *f);
 /* An undecided change stays for the next change_stage. */

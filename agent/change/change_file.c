@@ -3,12 +3,73 @@
 #include "change.h"
 #include "unit_file.h"
 
-void change_file_protect_secret(struct change_file *f)
+/* ---- owner and mode ---- */
+
+bool change_is_revert(const struct change *c)
 {
-    if (f->is_secret && f->attrs.mode == (mode_t)-1 && !(f->now.is_file && f->now.is_trusted)) {
-        f->attrs.mode = file_attrs_private.mode;
+    if (c->version.reverts_to == 0) {
+        return false;
+    }
+    return c->checkpoint != NULL || c->record.revision <= c->version.planned_at;
+}
+
+static bool gets_first_secret(const struct change *c, const struct change_file *f)
+{
+    if (c->is_look && change_file_is_known(f)) {
+        return false;
+    }
+    if (f->now.digest == digest_of(f->contents)) {
+        return false;
+    }
+    if (f->known == NULL || f->known->lacks_secret) {
+        return true;
+    }
+    /* A package may have put its public file in the place of the private file. */
+    return f->known->hides_secret && !change_file_is_known(f);
+}
+
+static bool has_newer_secret(const struct change *c, const struct change_file *f)
+{
+    for (size_t i = 0; i < f->secrets.n_revisions && change_is_revert(c); i++) {
+        if (version_place_lacked(c->version, c->stored_at, f->secrets.revisions[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Held attributes last until a version changes the service. */
+static const struct file_attrs *held_attrs(const struct change *c, const struct change_file *f)
+{
+    if (f->known == NULL || !f->known->has_held_attrs || c->is_proposed) {
+        return NULL;
+    }
+    if (f->is_lost || f->is_absent || S_ISLNK(f->attrs.mode)) {
+        return NULL;
+    }
+    return &f->known->held_attrs;
+}
+
+void change_file_choose_access(const struct change *c, struct change_file *f)
+{
+    const bool has_secret = f->secrets.needs_mode && f->first == NULL;
+    const struct file_access access = file_access_choose(&(struct access_facts){.asked = f->attrs,
+        .names_mode = (f->set_attrs & ATTR_MODE) != 0,
+        .now = f->now,
+        .reads_secret = f->is_secret,
+        .has_secret = has_secret,
+        .is_first_secret = has_secret && gets_first_secret(c, f),
+        .is_exempt = c->s->is_confd || c->is_of_earlier_release,
+        .has_newer_secret = has_newer_secret(c, f),
+        .held = held_attrs(c, f)});
+
+    f->attrs = access.attrs;
+    if (access.cause != ACCESS_AS_ASKED) { /* a second look finds the attributes of the first */
+        f->secrets.access = access.cause;
     }
 }
+
+/* ---- the file and its record ---- */
 
 bool change_file_is_known(const struct change_file *f)
 {

@@ -15,22 +15,30 @@ static bool has_new_contents(const struct change_file *f)
     return f->known == NULL || f->known->digest != f->digest;
 }
 
-static struct hazard exposure_of(const struct change *c, const struct rendered *r, size_t i)
+static bool is_public(const struct change_file *f, enum exposure_view view)
+{
+    if (f->secrets.access == ACCESS_CLOSED) {
+        return view == EXPOSED_UNLESS_CLOSED || f->kind == CHANGE_NONE;
+    }
+    return (place_wanted_attrs(&f->now, &f->attrs).mode & S_IROTH) != 0;
+}
+
+static struct hazard exposure_of(
+    const struct change *c, const struct rendered *r, size_t i, enum exposure_view view)
 {
     const struct change_file *f = &c->files[i];
-    const bool is_public = (place_wanted_attrs(&f->now, &f->attrs).mode & S_IROTH) != 0;
 
-    return (struct hazard){.kind = rendered_file_exposure(&r->files[i], is_public),
+    return (struct hazard){.kind = rendered_file_exposure(&r->files[i], is_public(f, view)),
         .service = c->s->name,
         .path = f->dest,
         .is_old = !has_new_contents(f)};
 }
 
-void change_list_exposures(
-    const struct change *c, const struct rendered *r, struct arena *a, struct hazards *ret)
+void change_list_exposures(const struct change *c, const struct rendered *r,
+    enum exposure_view view, struct arena *a, struct hazards *ret)
 {
     for (size_t i = 0; i < r->n && i < c->n; i++) {
-        const struct hazard h = exposure_of(c, r, i);
+        const struct hazard h = exposure_of(c, r, i, view);
 
         if (h.kind != HAZARD_NONE) {
             hazards_add(a, ret, h);
@@ -46,7 +54,7 @@ static bool may_have_had_secret(const struct change_file *f)
 static int check_first_secret(
     const struct change *c, const struct rendered *r, size_t i, struct err *reterr)
 {
-    const struct hazard h = exposure_of(c, r, i);
+    const struct hazard h = exposure_of(c, r, i, EXPOSED_UNLESS_CLOSED);
     _cleanup_free_ char *cause = NULL;
 
     if (h.kind == HAZARD_NONE || h.is_old || may_have_had_secret(&c->files[i])) {

@@ -9,9 +9,13 @@
 #include "hazard.h"
 #include "service_render.h"
 
+/* The host closes a public file that gets its first secret (file_access.h), and the program may then
+ * be unable to read it. So a change that can stop counts this file as exposed, and asks for a mode. */
+enum exposure_view { EXPOSED_UNLESS_CLOSED, EXPOSED_AS_WRITTEN };
+
 /* Adds the files whose secrets each user of the host can read, now or after the change. */
-void change_list_exposures(
-    const struct change *c, const struct rendered *r, struct arena *a, struct hazards *ret);
+void change_list_exposures(const struct change *c, const struct rendered *r,
+    enum exposure_view view, struct arena *a, struct hazards *ret);
 /* Returns -EINVAL with a text if a template prints more missing values than its present file has.
  * It blocks, as does the next function. */
 int change_check_values(const struct change *c, const struct rendered *r, struct err *reterr);

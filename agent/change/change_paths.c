@@ -133,6 +133,7 @@ static void add_work(struct change *c, const struct path_record *r)
         draft.state = work.state;
         draft.service = c->s->name;
         draft.was_kept = work.state == PATH_KEPT;
+        draft.is_left_behind = r->state == PATH_MANAGED ? work.is_left_behind : r->is_left_behind;
         record_set_put(&c->paths.kept, path_record_new(&draft));
     } else if (work.fate != FATE_NONE) {
         add_lost(c, r, work);

@@ -1,7 +1,8 @@
 /* The swap has copied each replaced file into the undo log. Up to three names in STATEDIR/replaced
  * (file_copy_name) keep such a copy:
  *
- *     NAME                  the last replaced file that the agent had not written, such as an edit
+ *     NAME                  the last replaced file that the agent had not written, such as an edit.
+ *                           NAME.1 to NAME.4 are the earlier ones
  *     NAME.original-DIGEST  the file that the site has taken over
  *     NAME.kept-DIGEST      a file that a version has kept, for a revert to that version
  *
@@ -145,6 +146,20 @@ static void note_past(const struct change *c, const struct change_file *f, struc
     r->past.set_attrs = f->set_attrs;
 }
 
+static void note_secret(const struct change *c, const struct change_file *f, struct path_record *r)
+{
+    const bool has_secret = f->is_secret || f->has_private_key;
+
+    /* Without the store, the agent may lack a mark. */
+    if (!has_secret && c->is_stale) {
+        return;
+    }
+    r->lacks_secret = !has_secret;
+    r->hides_secret = has_secret && (place_wanted_attrs(&f->now, &f->attrs).mode & S_IROTH) == 0;
+    r->has_held_attrs = f->secrets.access == ACCESS_HELD;
+    r->held_attrs = r->has_held_attrs ? f->attrs : (struct file_attrs){};
+}
+
 static void note_wanted(const struct change *c, const struct change_file *f, struct path_record *r)
 {
     const bool has_saved_edit = f->edit.kind == EDIT_SAVED && !f->edit.is_dropped;
@@ -153,13 +168,14 @@ static void note_wanted(const struct change *c, const struct change_file *f, str
     r->group = c->s->group != NULL ? c->s->group : "";
     r->section = f->section;
     r->set = f->set != NULL ? f->set : "";
+    r->is_left_behind = false;
+    r->reclaimed_at = MAX(r->reclaimed_at, path_last_kept_at(c->paths.wanted, r));
     if (f->is_left_out) {
         return;
     }
     r->digest = has_saved_edit ? f->edit.aside.digest : f->digest;
     r->lines = has_saved_edit ? f->edit.aside.lines : f->lines;
-    /* Without the store, the agent may lack a mark. */
-    r->lacks_secret = !f->is_secret && !f->has_private_key && (r->lacks_secret || !c->is_stale);
+    note_secret(c, f, r);
     if (c->s->group != NULL) {
         note_past(c, f, r);
     }
@@ -250,7 +266,14 @@ static int keep_copy(const struct change *c, const struct change_file *f, const 
     const bool is_later_edit = kind == NULL && c->log.parent_fd == c->dir->inner_undo_fd;
 
     if (c->checkpoint != NULL && !is_later_edit) {
-        return checkpoint_keep(c->checkpoint, &c->log, f->copy, name);
+        return checkpoint_keep(c->checkpoint, &c->log, f->copy, name, kind == NULL);
+    }
+    if (kind == NULL && file_copy_check(c->dir->replaced_fd, name, saved.digest) != 0) {
+        const int rc = file_copy_age(c->dir->replaced_fd, name);
+
+        if (rc < 0) {
+            return rc;
+        }
     }
     return file_copy_link(c->log.fd, f->copy, c->dir->replaced_fd, name);
 }

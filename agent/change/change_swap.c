@@ -67,8 +67,8 @@ static struct file_wish wish_of(const struct change *c, const struct change_file
 /* ---- the undo log ---- */
 
 /* The check has taken time, so the file may differ from the file that change_stage has seen. */
-static int open_present(struct place_dir *d, struct change_file *f, struct undo_entry *e,
-    struct live_file *ret, struct err *reterr)
+static int open_present(const struct change *c, struct place_dir *d, struct change_file *f,
+    struct undo_entry *e, struct live_file *ret, struct err *reterr)
 {
     int rc = place_dir_visit_any(d, f->dest, reterr);
 
@@ -86,7 +86,7 @@ static int open_present(struct place_dir *d, struct change_file *f, struct undo_
         return err_because(reterr, rc, "cannot read %s", f->dest);
     }
     place_look_again(d, ret->fd, f->attrs.uid, &f->now);
-    change_file_protect_secret(f);
+    change_file_choose_access(c, f);
     file_meta_deinit(&f->meta);
     f->meta = wanted_meta(f, ret);
     return 0;
@@ -105,7 +105,7 @@ static int save_file(
     _cleanup_(live_file_close) struct live_file live = {.fd = -1};
     _cleanup_strbuf_ struct strbuf meta = {0};
     struct undo_entry *e = undo_log_add(&c->log, f->dest);
-    int rc = open_present(d, f, e, &live, reterr);
+    int rc = open_present(c, d, f, e, &live, reterr);
 
     if (rc < 0) {
         return rc;
@@ -382,7 +382,7 @@ static int list_source(
     _cleanup_(live_file_close) struct live_file live = {.fd = -1};
 
     f->notes.stage_path = place_stage_path(f->dest);
-    return open_present(d, f, undo_log_add(&c->log, f->dest), &live, reterr);
+    return open_present(c, d, f, undo_log_add(&c->log, f->dest), &live, reterr);
 }
 
 int change_show_sources(struct change *c, struct err *reterr)

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "argv.h"
+#include "found_secrets.h"
 
 enum {
     SHRINK_LINES_MIN = 10, /* shorter files lose a large share of their lines in normal use */
@@ -154,6 +155,9 @@ static struct change_file change_file_of(const struct rendered_file *f)
         .is_secret = f->is_secret,
         .has_private_key = f->has_private_key,
         .n_secret_lines = f->n_secret_lines,
+        .secrets = {.needs_mode = rendered_file_needs_mode(f),
+            .revisions = f->secret_revisions,
+            .n_revisions = f->n_secret_revisions},
         .attrs = f->attrs,
         .dirs = f->dirs,
         .is_absent = f->file->kind == FILE_ABSENT,

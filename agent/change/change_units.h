@@ -19,4 +19,8 @@ bool change_units_are_concerned(const struct change *c);
 bool change_units_prepare(const struct change *c);
 int change_units_begin(const struct change *c, struct err *reterr);
 
+/* After the comparison: lists in c->stale_units the units that the commands only reload, although
+ * the change has one of their environment files. They restart instead. */
+void change_units_find_stale(struct change *c);
+
 #endif

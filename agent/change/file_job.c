@@ -112,6 +112,9 @@ static int stage(struct file_job *job)
     struct change *c = &job->change;
     int rc = change_stage(c, &job->error);
 
+    if (rc >= 0) {
+        change_units_find_stale(c);
+    }
     job->staged = describe(c);
     if (rc < 0) {
         return rc;

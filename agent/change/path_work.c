@@ -80,6 +80,50 @@ bool path_was_kept(const struct wanted_paths *wanted, const struct path_record *
     return r->was_kept;
 }
 
+static const struct given_up_line *find_keeping(
+    const struct wanted_paths *w, const struct path_record *r)
+{
+    for (size_t i = w != NULL ? w->given_up.n : 0; i-- > 0;) {
+        const struct given_up_line *line = &w->given_up.lines[i];
+
+        if (line->kind == GIVEN_UP_KEPT && concerns(line, r) && names(line, r)) {
+            return line;
+        }
+    }
+    return NULL;
+}
+
+int64_t path_last_kept_at(const struct wanted_paths *wanted, const struct path_record *r)
+{
+    const struct given_up_line *line = find_keeping(wanted, r);
+
+    return line != NULL ? line->revision : 0;
+}
+
+static bool has_missed_keeping(const struct given_up_line *line, const struct path_record *r)
+{
+    /* An earlier release has seen the line, and has not noted when it rendered the path again. */
+    if (r->was_kept && r->reclaimed_at == 0) {
+        return false;
+    }
+    return MAX(r->written_at, r->reclaimed_at) < line->revision;
+}
+
+/* A kept path belongs to no section until one renders it, even if a later tree has the same dest.
+ * Only a revert to an earlier version ends that. */
+static bool belongs_to_nobody(const struct wanted_paths *w, const struct path_record *r)
+{
+    const struct given_up_line *line = find_keeping(w, r);
+
+    if (line != NULL && line->reverts_to != 0 && line->reverts_to <= line->revision) {
+        return false;
+    }
+    if (r->state == PATH_KEPT && !r->is_left_behind) {
+        return true;
+    }
+    return r->state <= PATH_KEPT && line != NULL && has_missed_keeping(line, r);
+}
+
 /* ---- the responsible service ---- */
 
 static bool is_own(const struct path_view *v, const char *service)
@@ -211,6 +255,15 @@ static struct path_work keep(const struct path_record *r)
     return (struct path_work){r->state == PATH_MANAGED ? FATE_KEPT : FATE_NONE, .state = PATH_KEPT};
 }
 
+/* When the host returns to the group, it deletes the entries that have left their sets meanwhile. */
+static struct path_work leave_behind(const struct path_record *r)
+{
+    struct path_work work = keep(r);
+
+    work.is_left_behind = true;
+    return work;
+}
+
 static struct path_work delete_entry(const struct path_record *r)
 {
     const enum path_state state = r->past.origin >= FILE_ADOPTED ? PATH_DELETED : PATH_RELEASED;
@@ -264,6 +317,12 @@ static bool revert_to_kept(const struct wanted_paths *w, const struct path_recor
     return r->written_at < revision && (r->state == PATH_DELETED || path_was_kept(w, r));
 }
 
+/* While the host was away, a later section for this very path has come and gone. */
+static bool has_missed_section(const struct given_up_line *line, const struct path_record *r)
+{
+    return r->state == PATH_MANAGED && strcmp(line->dest, r->path) == 0;
+}
+
 static struct path_work follow_line(
     const struct wanted_paths *w, const struct path_record *r, const struct given_up_line *line)
 {
@@ -280,7 +339,10 @@ static struct path_work follow_line(
         (line->reverts_to == 0 || line->reverts_to > line->revision)) {
         return keep(r);
     }
-    /* Without a revert, only the removal of its section takes a kept file away. */
+    if (line->reverts_to == 0 && belongs_to_nobody(w, r) && !has_missed_section(line, r)) {
+        return keep(r);
+    }
+    /* Without a revert, only the removal of its section takes a file away that was left behind. */
     if (r->state == PATH_KEPT && line->reverts_to == 0) {
         return line->kind == GIVEN_UP_FILE && line->is_gone ? give_up(r, true) : keep(r);
     }
@@ -334,6 +396,9 @@ static struct path_work leave_set(
         set->tree != NULL ? find_line_in_tree(&w->given_up, r) : NULL;
     struct path_work work = line != NULL ? follow_line(w, r, line) : delete_entry(r);
 
+    if (line == NULL && belongs_to_nobody(w, r)) {
+        work = keep(r);
+    }
     work.set = set;
     return work;
 }
@@ -393,7 +458,9 @@ static struct path_work decide(const struct path_view *v, const struct path_reco
         return leave_set(w, r, set);
     }
     if (v->s->group == NULL || !is_of_hosts_site(v, r)) {
-        return r->service[0] == '\0' || is_own(v, r->service) ? keep(r) : leave_to_other(v, r);
+        const bool is_responsible = r->service[0] == '\0' || is_own(v, r->service);
+
+        return is_responsible ? leave_behind(r) : leave_to_other(v, r);
     }
     if (section != NULL) {
         return switch_off(v, r);

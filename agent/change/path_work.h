@@ -31,6 +31,7 @@ struct path_work {
     bool is_unit;
     const struct saved_file *comes_back; /* with FATE_GIVEN_UP; in the record, or NULL */
     bool is_revert;                      /* a revert brings that file back */
+    bool is_left_behind;                 /* FATE_KEPT, since the host has left the group */
     enum path_state state;               /* after the work; PATH_FORGOTTEN: it cannot be done */
 };
 
@@ -38,5 +39,7 @@ struct path_work path_work_of(const struct path_view *v, const struct path_recor
 /* Whether some version has kept the current file, even if the host has missed that version. wanted
  * may be NULL. */
 bool path_was_kept(const struct wanted_paths *wanted, const struct path_record *r);
+/* The revision in the last line `kept` about the path or its section; 0 without one. */
+int64_t path_last_kept_at(const struct wanted_paths *wanted, const struct path_record *r);
 
 #endif

@@ -205,6 +205,31 @@ int file_copy_link(int from_dir, const char *from, int to_dir, const char *to)
     return file_copy_keep(&copy, to_dir, to);
 }
 
+static bool has_same_bytes(int dir_fd, const char *name, const char *other)
+{
+    _cleanup_(live_file_close) struct live_file copy = {.fd = -1};
+
+    return live_file_open(dir_fd, name, &copy) == 0 && file_copy_matches(&copy, dir_fd, other);
+}
+
+int file_copy_age(int dir_fd, const char *name)
+{
+    _cleanup_free_ char *first = xasprintf("%s.1", name);
+
+    if (faccessat(dir_fd, name, F_OK, 0) < 0 || has_same_bytes(dir_fd, name, first)) {
+        return 0;
+    }
+    for (int age = FILE_COPY_GENERATIONS - 1; age > 1; age--) {
+        _cleanup_free_ char *from = xasprintf("%s.%d", name, age - 1);
+        _cleanup_free_ char *to = xasprintf("%s.%d", name, age);
+
+        if (renameat(dir_fd, from, dir_fd, to) < 0 && errno != ENOENT) {
+            return -errno;
+        }
+    }
+    return file_copy_link(dir_fd, name, dir_fd, first);
+}
+
 /* The length leaves room for a suffix. */
 char *file_copy_name(const char *dest, const char *suffix)
 {

@@ -34,6 +34,13 @@ int file_copy_keep(const struct live_file *f, int dir_fd, const char *name);
  * where the file system has hard links. Returns 0 or -errno. */
 int file_copy_link(int from_dir, const char *from, int to_dir, const char *to);
 
+constexpr int FILE_COPY_GENERATIONS = 5;
+
+/* Call it before a further copy replaces `name`. The present copy also becomes NAME.1, NAME.1
+ * becomes NAME.2, and so on, and the oldest goes. A repeated call does nothing. Returns 0 or -errno.
+ */
+int file_copy_age(int dir_fd, const char *name);
+
 /* Copies all bytes of `from`. With -1 for `to`, it only reads. ret_digest may be NULL. */
 int file_copy_bytes(int from, int to, uint64_t *ret_digest);
 

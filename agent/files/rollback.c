@@ -95,7 +95,10 @@ static int keep_edit(struct rollback *r, const struct undo_entry *e, const struc
     if (e->may_skip && fstat(live->fd, &st) == 0 && st.st_size > PLACE_USERS_FILE_MAX) {
         return err_set(reterr, -EFBIG, "%s was edited, and is too large for a copy", e->dest);
     }
-    rc = file_copy_keep(live, r->replaced_fd, name);
+    rc = file_copy_matches(live, r->replaced_fd, name) ? 0 : file_copy_age(r->replaced_fd, name);
+    if (rc == 0) {
+        rc = file_copy_keep(live, r->replaced_fd, name);
+    }
     if (rc < 0) {
         return err_because(reterr, rc,
             "%s was edited during the change, and the state directory cannot take a copy", e->dest);
@@ -211,17 +214,24 @@ static void remove_new_directories(const struct undo_log *log)
 static struct unit_change unit_edits_of(const struct undo_log *log, int state_fd)
 {
     struct unit_change units = {state_fd, log->service, .direction = UNITS_ROLLBACK};
+    _cleanup_str_list_ struct str_list restarted =
+        unit_note_load(state_fd, NOTE_STALE, log->service);
+    _cleanup_str_list_ struct str_list paths = {0};
 
     for (const struct undo_entry *e = log->entries; e < log->entries + log->n; e++) {
         const bool differs = e->kind != UNDO_NOTHING && e->old_digest != e->new_digest;
         struct unit_edit *edit = differs ? unit_change_add(&units, e->dest) : NULL;
 
+        if (differs && restarted.n > 0) {
+            LIST_ADD(paths.items, paths.n) = xstrdup(e->dest);
+        }
         if (edit != NULL && e->kind == UNDO_REMOVE) {
             edit->is_removed = true;
         } else if (edit != NULL) {
             (void)file_read_at(log->fd, e->copy, UNIT_FILE_BYTES_MAX, &edit->after, NULL);
         }
     }
+    units.stale = unit_plan_find_stale(&restarted, &paths);
     return units;
 }
 

@@ -44,10 +44,12 @@ static bool keeps_lines_of_edit(const struct change *c, const struct change_file
 struct hazards plan_hazards_find(const struct change *c, const struct rendered *r,
     const struct service *present, struct edit_context x, struct arena *a)
 {
+    const enum exposure_view view =
+        change_is_revert(c) ? EXPOSED_AS_WRITTEN : EXPOSED_UNLESS_CLOSED;
     struct hazards list = {0};
     size_t n_lost = 0;
 
-    change_list_exposures(c, r, a, &list);
+    change_list_exposures(c, r, view, a, &list);
     for (size_t i = 0; i < c->n && n_lost < HAZARDS_MAX; i++) {
         const struct change_file *f = &c->files[i];
 
@@ -65,6 +67,22 @@ void plan_hazards_warn(struct hazards list, struct rendered *r)
         _cleanup_free_ char *text = hazard_describe(&list.all[i]);
 
         if (!list.all[i].is_old) {
+            rendered_warn(r, text);
+        }
+    }
+}
+
+void plan_hazards_name_access(const struct change *c, struct rendered *r)
+{
+    for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
+        _cleanup_free_ char *text = NULL;
+
+        if (f->secrets.access == ACCESS_HELD) {
+            text = xasprintf("%s keeps its owner and mode, since it has a newer secret", f->dest);
+        } else if (f->secrets.access == ACCESS_CLOSED) {
+            text = xasprintf("%s gets a secret, so other users can no longer read it", f->dest);
+        }
+        if (text != NULL && change_is_revert(c)) {
             rendered_warn(r, text);
         }
     }

@@ -11,5 +11,7 @@ struct hazards plan_hazards_find(const struct change *c, const struct rendered *
     const struct service *present, struct edit_context x, struct arena *a);
 /* For a command that does not ask for hazards: adds them as warnings. */
 void plan_hazards_warn(struct hazards list, struct rendered *r);
+/* Warns of each file to which a rollback does not give the owner and mode of its target. */
+void plan_hazards_name_access(const struct change *c, struct rendered *r);
 
 #endif

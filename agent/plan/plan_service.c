@@ -11,6 +11,7 @@
 #include "argv.h"
 #include "change_edits.h"
 #include "change_hazards.h"
+#include "change_units.h"
 #include "check_run.h"
 #include "crc32c.h"
 #include "edit_advice.h"
@@ -160,6 +161,7 @@ static void finish(struct plan_service *t, enum plan_result result, const char *
         return;
     }
     add_hazards(t);
+    plan_hazards_name_access(&t->change, &t->rendered);
     t->line.warnings = (struct texts){t->rendered.warnings, t->rendered.n_warnings};
     if (note[0] == '\0' && left_out != NULL) {
         note = left_out;
@@ -206,7 +208,8 @@ static bool has_dropped_edits(const struct plan_service *t)
 static void describe_units(struct plan_service *t)
 {
     if (t->change.n_changed > 0 && (!t->change.only_drift || t->question.repairs)) {
-        plan_units_describe(&t->change, &t->line, &t->memory);
+        change_units_find_stale(&t->change);
+        plan_units_describe(&t->change, &t->rendered, &t->line, &t->memory);
     }
 }
 
@@ -354,6 +357,8 @@ static bool changes_value_of_urls(const struct plan_service *t)
     return false;
 }
 
+static bool is_live(const struct plan_service *t);
+
 static void compare(struct plan_service *t)
 {
     for (size_t i = 0; i < t->rendered.n; i++) {
@@ -368,6 +373,7 @@ static void compare(struct plan_service *t)
         (struct version_place){t->env.number, t->question.reverts_to, t->question.reverts_until};
     t->change.repairs_drift = t->s->repairs_drift || t->env.repairs_drift || t->question.repairs;
     t->change.is_proposed = t->env.is_new;
+    t->change.is_live = !t->question.wants_control && is_live(t);
     t->change.has_new_commands = t->env.has_new_commands;
     t->change.has_new_check = t->present != NULL && !service_checks_alike(t->present, t->s);
     t->change.is_retired = t->env.is_retired;

@@ -90,7 +90,8 @@ static void add_to_line(const struct unit_plan *p, struct plan_line *line, struc
     }
 }
 
-void plan_units_describe(const struct change *c, struct plan_line *line, struct arena *memory)
+void plan_units_describe(
+    const struct change *c, struct rendered *r, struct plan_line *line, struct arena *memory)
 {
     _cleanup_(unit_change_deinit) struct unit_change edits = change_units_edits(c);
     _cleanup_(unit_plan_deinit) struct unit_plan p = {.change = &edits};
@@ -111,4 +112,7 @@ void plan_units_describe(const struct change *c, struct plan_line *line, struct 
     }
     add_dependents(&p);
     add_to_line(&p, line, memory);
+    for (size_t i = 0; i < p.warnings.n; i++) {
+        rendered_warn(r, p.warnings.items[i]);
+    }
 }

@@ -4,8 +4,10 @@
 
 #include "change.h"
 #include "plan_answer.h"
+#include "service_render.h"
 
 /* Adds them to the line, and notes whether the change needs the pace of restarts. */
-void plan_units_describe(const struct change *c, struct plan_line *line, struct arena *memory);
+void plan_units_describe(
+    const struct change *c, struct rendered *r, struct plan_line *line, struct arena *memory);
 
 #endif

@@ -9,9 +9,11 @@
 #include <fcntl.h>
 #include <stdio.h>
 
+#include "file_copy.h"
 #include "rollback.h"
 
-enum { MARK_COPY = '+' };
+/* The first letter of a copy that waits in the log. An edit makes the earlier edits older. */
+enum { MARK_COPY = '+', MARK_EDIT = '=' };
 
 int checkpoint_reopen(struct checkpoint *p)
 {
@@ -174,10 +176,10 @@ int checkpoint_add_records(const struct undo_log *log, const struct record_set *
     return fd >= 0 ? file_write_all(fd, strbuf_bytes(&frame)) : -errno;
 }
 
-int checkpoint_keep(
-    const struct checkpoint *p, const struct undo_log *log, const char *in_log, const char *name)
+int checkpoint_keep(const struct checkpoint *p, const struct undo_log *log, const char *in_log,
+    const char *name, bool is_edit)
 {
-    _cleanup_free_ char *marked = xasprintf("%c%s", MARK_COPY, name);
+    _cleanup_free_ char *marked = xasprintf("%c%s", is_edit ? MARK_EDIT : MARK_COPY, name);
 
     return file_copy_link(log->fd, in_log, p->log.fd, marked);
 }
@@ -190,10 +192,16 @@ static int move_copies(const struct checkpoint *p)
     bool has_moved = false;
 
     for (size_t i = 0; i < names.n; i++) {
-        if (names.items[i][0] != MARK_COPY) {
+        const char mark = names.items[i][0], *name = names.items[i] + 1;
+        const int rc = mark == MARK_EDIT ? file_copy_age(p->dir->replaced_fd, name) : 0;
+
+        if (rc < 0) {
+            return rc;
+        }
+        if (mark != MARK_COPY && mark != MARK_EDIT) {
             continue;
         }
-        if (renameat(p->log.fd, names.items[i], p->dir->replaced_fd, names.items[i] + 1) < 0) {
+        if (renameat(p->log.fd, names.items[i], p->dir->replaced_fd, name) < 0) {
             return -errno;
         }
         has_moved = true;

@@ -46,9 +46,10 @@ int checkpoint_cover(struct checkpoint *p, const struct undo_log *log, uint64_t 
 int checkpoint_add_records(const struct undo_log *log, const struct record_set *records);
 /* The waiting records, the caller's; {0} if there are none. */
 struct record_set checkpoint_read_records(const struct undo_log *log);
-/* At the commit, a file of this log gets the name in STATEDIR/replaced. */
-int checkpoint_keep(
-    const struct checkpoint *p, const struct undo_log *log, const char *in_log, const char *name);
+/* At the commit, a file of this log gets the name in STATEDIR/replaced. With is_edit, the
+ * earlier copies with this name stay too (file_copy_age). */
+int checkpoint_keep(const struct checkpoint *p, const struct undo_log *log, const char *in_log,
+    const char *name, bool is_edit);
 
 /* Before the rollback of any undo log, since it may be a checkpoint: rolls an inner change back,
  * and tells the log which contents the agent has written last. Returns 1 if there was an inner

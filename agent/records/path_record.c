@@ -45,6 +45,31 @@ static void encode_saved(const struct saved_file *f, struct strbuf *out)
     enc_varint(out, (uint64_t)f->replaced_at);
 }
 
+static void encode_attrs(const struct file_attrs *a, struct strbuf *out)
+{
+    enc_varint(out, a->mode);
+    enc_varint(out, a->uid);
+    enc_varint(out, a->gid);
+}
+
+/* A record without these fields keeps the bytes that earlier releases have written. */
+static void encode_appendix(const struct path_record *draft, struct strbuf *out)
+{
+    const bool has_more = draft->hides_secret || draft->has_held_attrs || draft->is_left_behind ||
+        draft->reclaimed_at != 0;
+
+    if (draft->lacks_secret || has_more) {
+        enc_u8(out, draft->lacks_secret);
+    }
+    if (has_more) {
+        enc_u8(out, draft->hides_secret);
+        enc_u8(out, draft->has_held_attrs);
+        encode_attrs(&draft->held_attrs, out);
+        enc_u8(out, draft->is_left_behind);
+        enc_varint(out, (uint64_t)draft->reclaimed_at);
+    }
+}
+
 void path_record_encode(const struct path_record *draft, struct strbuf *out)
 {
     encode_text(draft->path, out);
@@ -59,9 +84,7 @@ void path_record_encode(const struct path_record *draft, struct strbuf *out)
     enc_u8(out, draft->was_kept);
     enc_u8(out, (uint8_t)draft->past.origin);
     enc_u8(out, (uint8_t)draft->past.set_attrs);
-    enc_varint(out, draft->past.attrs.mode);
-    enc_varint(out, draft->past.attrs.uid);
-    enc_varint(out, draft->past.attrs.gid);
+    encode_attrs(&draft->past.attrs, out);
     enc_u8(out, draft->past.was_removed);
     encode_saved(&draft->original, out);
     encode_saved(&draft->edit, out);
@@ -70,9 +93,7 @@ void path_record_encode(const struct path_record *draft, struct strbuf *out)
     for (size_t i = 0; i < draft->n_kept; i++) {
         encode_saved(&draft->kept[i], out);
     }
-    if (draft->lacks_secret) {
-        enc_u8(out, true);
-    }
+    encode_appendix(draft, out);
 }
 
 /* ---- decoding ---- */
@@ -112,6 +133,29 @@ static struct saved_file decode_saved(struct dec *d)
     return f;
 }
 
+static struct file_attrs decode_attrs(struct dec *d)
+{
+    struct file_attrs a;
+
+    a.mode = (mode_t)dec_varint(d);
+    a.uid = (uid_t)dec_varint(d);
+    a.gid = (gid_t)dec_varint(d);
+    return a;
+}
+
+static void decode_appendix(struct dec *d, struct path_record *r)
+{
+    r->lacks_secret = dec_left(d) > 0 && dec_u8(d) != 0;
+    if (dec_left(d) == 0) {
+        return;
+    }
+    r->hides_secret = dec_u8(d) != 0;
+    r->has_held_attrs = dec_u8(d) != 0;
+    r->held_attrs = decode_attrs(d);
+    r->is_left_behind = dec_u8(d) != 0;
+    r->reclaimed_at = (int64_t)dec_varint(d);
+}
+
 static void decode_fields(struct dec *d, struct shared_record *shared)
 {
     struct path_record *r = &shared->record;
@@ -128,9 +172,7 @@ static void decode_fields(struct dec *d, struct shared_record *shared)
     r->was_kept = dec_u8(d) != 0;
     r->past.origin = decode_at_most(d, FILE_ADOPTED_LINK);
     r->past.set_attrs = dec_u8(d);
-    r->past.attrs.mode = (mode_t)dec_varint(d);
-    r->past.attrs.uid = (uid_t)dec_varint(d);
-    r->past.attrs.gid = (gid_t)dec_varint(d);
+    r->past.attrs = decode_attrs(d);
     r->past.was_removed = dec_u8(d) != 0;
     r->original = decode_saved(d);
     r->edit = decode_saved(d);
@@ -139,7 +181,7 @@ static void decode_fields(struct dec *d, struct shared_record *shared)
         LIST_ADD(shared->kept, r->n_kept) = decode_saved(d);
     }
     r->kept = shared->kept;
-    r->lacks_secret = dec_left(d) > 0 && dec_u8(d) != 0;
+    decode_appendix(d, r);
 }
 
 const struct path_record *path_record_decode(struct bytes encoded)
@@ -194,6 +236,7 @@ const struct path_record *path_record_limit_revisions(const struct path_record *
     }
     draft.kept = kept;
     draft.written_at = MIN(r->written_at, limit);
+    draft.reclaimed_at = MIN(r->reclaimed_at, limit);
     draft.original = limit_saved_file(r->original, limit);
     draft.edit = limit_saved_file(r->edit, limit);
     return path_record_new(&draft);

@@ -61,6 +61,14 @@ struct path_record {
     int64_t written_at;
     bool was_kept;     /* some version has kept this very file, so a revert may need it */
     bool lacks_secret; /* false if unknown, as in the records of earlier releases */
+    bool hides_secret; /* it has a secret, and other users cannot read it; false if unknown */
+    /* A rollback has kept these attributes in place of those of the section (file_access.h). */
+    bool has_held_attrs;
+    struct file_attrs held_attrs;
+
+    /* For path_work.h. */
+    bool is_left_behind;  /* it is PATH_KEPT only because the host has left its group */
+    int64_t reclaimed_at; /* of the newest line `kept` after which a section has rendered it */
 
     /* Earlier files. */
     struct file_past past;

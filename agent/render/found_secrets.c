@@ -70,6 +70,9 @@ void found_secrets_describe(const struct tree *found, struct bytes marks, struct
     f->has_private_key = f->attrs.mode == (mode_t)-1 && secret_has_private_key(contents);
     f->shows_secret = f->is_secret && is_unit(f->dest) && shows_any(found, marks, contents);
     f->n_secret_lines = count_secret_lines(found, contents);
+    for (size_t i = 0; i < found->n; i++) {
+        LIST_ADD(f->secret_revisions, f->n_secret_revisions) = found->entries[i].revision;
+    }
 }
 
 size_t count_plain_lines(struct bytes contents, size_t n_secret_lines)
@@ -77,6 +80,14 @@ size_t count_plain_lines(struct bytes contents, size_t n_secret_lines)
     const size_t n = count_lines(contents);
 
     return n > n_secret_lines ? n - n_secret_lines : MIN(n, (size_t)1);
+}
+
+bool rendered_file_needs_mode(const struct rendered_file *f)
+{
+    if (!f->is_secret && !f->has_private_key) {
+        return false;
+    }
+    return f->file->purpose == PURPOSE_SECTION && !is_unit(f->dest);
 }
 
 enum hazard_kind rendered_file_exposure(const struct rendered_file *f, bool is_public)
@@ -89,7 +100,7 @@ enum hazard_kind rendered_file_exposure(const struct rendered_file *f, bool is_p
     if (is_unit(f->dest)) {
         return f->shows_secret || f->has_private_key ? HAZARD_SECRET_IN_UNIT : HAZARD_NONE;
     }
-    if (is_public && f->attrs.mode == (mode_t)-1 && f->file->purpose == PURPOSE_SECTION) {
+    if (is_public && f->attrs.mode == (mode_t)-1 && rendered_file_needs_mode(f)) {
         return HAZARD_PUBLIC_SECRET;
     }
     return HAZARD_NONE;

@@ -513,6 +513,7 @@ void rendered_file_deinit(struct rendered_file *f)
 {
     free(f->dest);
     free(f->member);
+    free(f->secret_revisions);
     free(f->error);
     line_origins_deinit(&f->origins);
     strbuf_deinit(&f->contents);

@@ -28,6 +28,8 @@ struct rendered_file {
     bool shows_secret;        /* of a unit: its text has such a value */
     bool has_private_key;     /* only found for a section without a mode */
     size_t n_secret_lines;    /* that are lines of a secret */
+    int64_t *secret_revisions; /* owned; of the last put of each secret that it has read */
+    size_t n_secret_revisions;
     bool has_no_value;        /* its template has printed a missing value */
     struct line_origins origins; /* owned; only with wants_origins, and for a template */
     char *error; /* owned; NULL unless the file could not be rendered: "NAME:LINE:COLUMN: ..." */

@@ -58,7 +58,8 @@ static void note_value(struct view *v, const struct mirror_entry *e)
         v->result->has_long_value = v->result->has_long_value || is_long;
     }
     if (is_marked || (is_long && secret_has_private_key(value))) {
-        tree_add(&v->secrets, (struct tree_entry){.key = key, .value = value});
+        tree_add(&v->secrets,
+            (struct tree_entry){.key = key, .value = value, .revision = e->mod_revision});
     }
     v->is_secret = v->is_secret || is_marked;
 }

@@ -79,6 +79,8 @@ void rollout_rest(
 void rollout_tell(struct rollout *r, const struct rollout_verdict *verdict, bool has_files);
 /* The result of a control, or of a reload. */
 void rollout_set_broken(struct rollout *r, bool is_broken);
+/* Whether the compared change restarts a unit that the service only reloads. */
+void rollout_set_restarts(struct rollout *r, bool restarts);
 /* Causes another answer soon. */
 void rollout_wake(struct rollout *r);
 /* The values of a service at rest change with this revision. 0: the history is lost. */

@@ -35,9 +35,12 @@ void rollout_host_tell(
 
 struct rollout_policy rollout_host_policy(const struct rollout_host *h)
 {
-    return h->wish.is_proven && h->policy.is_paced
-        ? (struct rollout_policy){.mode = ROLLOUT_PERCENT, .width = 25}
-        : h->policy;
+    const bool is_default = h->policy.mode == ROLLOUT_CANARY && !h->policy.is_chosen;
+
+    if ((h->wish.is_proven && h->policy.is_paced) || (h->restarts && is_default)) {
+        return (struct rollout_policy){.mode = ROLLOUT_PERCENT, .width = 25};
+    }
+    return h->policy;
 }
 
 bool rollout_host_is_awaited(

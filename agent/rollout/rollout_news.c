@@ -49,6 +49,11 @@ void rollout_set_broken(struct rollout *r, bool is_broken)
     r->host.is_broken = is_broken;
 }
 
+void rollout_set_restarts(struct rollout *r, bool restarts)
+{
+    r->host.restarts = restarts;
+}
+
 void rollout_note_change(struct rollout *r, int64_t revision)
 {
     struct rollout_host *h = &r->host;

@@ -106,6 +106,7 @@ struct rollout_host {
     enum rollout_phase phase;
     bool is_broken;     /* it has failed its control */
     bool has_refused;   /* a change, and has taken none since. Not counting `verdict` */
+    bool restarts;      /* its change restarts a unit that the service only reloads */
     bool has_restarted; /* in its present turn */
 
     struct inputs *newest; /* NULL: the host has no values */

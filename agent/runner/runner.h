@@ -181,6 +181,8 @@ const struct cycle *runner_cycle(const struct runner *r);
 struct service_line runner_status(const struct runner *r);
 /* Returns the world-readable files with secrets. The list is valid until the loop runs. */
 struct hazards runner_exposures(const struct runner *r);
+/* Returns whether the last compared change restarts a unit for its environment file. */
+bool runner_has_stale_units(const struct runner *r);
 /* Returns whether the host lacks a permission in the store for this service. The status then
  * advises FLEET_GRANT. */
 bool runner_lacks_rights(const struct runner *r);

@@ -63,6 +63,21 @@ static void add_stored(struct runner *r, const struct cycle_action *a, struct ch
     }
 }
 
+/* A tryout may have a version that is only proposed, and the stored site then says nothing of it. */
+static void add_origin(const struct runner *r, struct change *c)
+{
+    const struct host_site *site = site_follower_site(r->env->feeds->site);
+    const struct version_proof *proof = host_site_group_proof(site, r->s->group);
+
+    if (proof == NULL || proof->revision == 0) {
+        return;
+    }
+    if (host_site_version_place(site, r->s).planned_at >= c->version.planned_at) {
+        c->stored_at = proof->revision;
+        c->is_of_earlier_release = !proof->protects_secrets;
+    }
+}
+
 void runner_stage(struct runner *r, const struct cycle_action *a)
 {
     struct change *c = &r->job.change;
@@ -75,6 +90,7 @@ void runner_stage(struct runner *r, const struct cycle_action *a)
     c->needs_turn = a->needs_turn;
     c->is_retired = runner_is_retired(r);
     c->is_look = a->is_look;
+    c->is_live = r->cycle.round.is_live_only || r->terms.policy.is_live_only;
     c->setup = runner_setup_phase(r, a);
     c->skips_setup = !runner_has_run_setup(r);
     c->repairs_drift = r->s->repairs_drift || r->env->repairs_drift;
@@ -84,6 +100,7 @@ void runner_stage(struct runner *r, const struct cycle_action *a)
     } else {
         add_stored(r, a, c);
     }
+    add_origin(r, c);
     file_job_start(&r->job, WORK_STAGE);
 }
 
@@ -101,12 +118,12 @@ void runner_start_job(struct runner *r, const struct cycle_action *a)
 
 /* Lists the world-readable files with secrets. Call this only once the files are final, since a
  * change may still be rolled back until then. */
-static void note_exposures(struct runner *r)
+static void note_exposures(struct runner *r, enum exposure_view view)
 {
     arena_deinit(&r->guards.exposed.memory);
     r->guards.exposed = (struct runner_exposed){0};
     if (r->s->group != NULL) {
-        change_list_exposures(&r->job.change, &r->renderer.files, &r->guards.exposed.memory,
+        change_list_exposures(&r->job.change, &r->renderer.files, view, &r->guards.exposed.memory,
             &r->guards.exposed.files);
     }
 }
@@ -114,6 +131,23 @@ static void note_exposures(struct runner *r)
 struct hazards runner_exposures(const struct runner *r)
 {
     return r->guards.exposed.files;
+}
+
+/* Live keys pass while the other keys wait for their turn, and must not change the pace of these. */
+static void note_stale_units(struct runner *r)
+{
+    if (r->job.change.is_live) {
+        return;
+    }
+    r->units.has_stale = r->job.change.stale_units.n > 0;
+    if (r->rollout != NULL) {
+        rollout_set_restarts(r->rollout, r->units.has_stale);
+    }
+}
+
+bool runner_has_stale_units(const struct runner *r)
+{
+    return r->units.has_stale;
 }
 
 static void after_stage(struct runner *r)
@@ -133,8 +167,9 @@ static void after_stage(struct runner *r)
             newest != NULL ? newest->version.revision : r->cycle.revision, &r->job.error);
     }
     if (r->job.staged.as == STAGED_LEFT && r->job.left == SERVICE_EDITED) {
-        note_exposures(r);
+        note_exposures(r, EXPOSED_UNLESS_CLOSED); /* nothing is written */
     }
+    note_stale_units(r);
     change_note_left_out(c, &r->renderer.files);
     renderer_note_left_out(&r->renderer, NULL);
     r->stamp = r->job.staged.as == STAGED_SAME ? c->stamp : c->record.stamp;
@@ -152,6 +187,11 @@ static void log_files(const struct runner *r, bool has_swapped)
         if (has_swapped && f->kind != CHANGE_NONE) {
             log_info("%s file=%s service=%s rev=%" PRId64,
                 f->kind == CHANGE_REMOVE ? "removed" : "wrote", f->dest, r->s->name, c->revision);
+        }
+        if (has_swapped && f->kind != CHANGE_NONE && f->secrets.access == ACCESS_CLOSED) {
+            log_warn("a file has got a secret, so other users can no longer read it. If its program "
+                     "needs to, give the section an owner or a mode file=%s service=%s",
+                f->dest, r->s->name);
         }
         if (f->notes.kept_as != NULL) {
             log_warn("replaced a file that the agent had not written, and kept a copy file=%s "
@@ -201,7 +241,7 @@ static void on_job(struct file_job *job)
     if ((job->work == WORK_ACCEPT && job->rc >= 0) ||
         (is_stage && (job->staged.as == STAGED_SAME || job->staged.as == STAGED_ACCEPTED))) {
         accept_instances(r);
-        note_exposures(r);
+        note_exposures(r, EXPOSED_AS_WRITTEN);
         report_spared_edits(r);
     }
     for (size_t i = 0; i < job->change.n; i++) {

@@ -109,6 +109,7 @@ struct runner_units {
     struct str_list owned;       /* the service units of the last render */
     struct str_list changed;     /* the units in the note NOTE_CHANGED (unit_notes.h) */
     bool has_unwatched;          /* NOTE_UNWATCHED has units */
+    bool has_stale;              /* the last compared change has stale_units */
     bool has_jobs;               /* NOTE_JOBS has units */
     uint64_t version_began_ms;   /* when the installation of the version began, in wall time */
     struct str_list interrupted; /* the units in the note NOTE_INTERRUPTED */

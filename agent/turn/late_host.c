@@ -139,7 +139,7 @@ static struct amount pace_of(const struct service_entry *e)
     _cleanup_str_list_ struct str_list units = service_units(any.s, UNIT_RELOADS_OR_RESTARTS);
     bool restarts = reloads_restart(&any, runner_installed(e->runner));
 
-    restarts = restarts || setups_lack(&e->set->setups, any.s);
+    restarts = restarts || setups_lack(&e->set->setups, any.s) || runner_has_stale_units(e->runner);
     for (size_t i = 0; i < units.n; i++) {
         restarts = restarts || crash_watch_cannot_reload(e->set->crashes, units.items[i]);
     }

@@ -139,10 +139,49 @@ TEST(path_work, a_revert_gives_a_kept_file_as_it_was_then)
     expect(without_path("file /etc/x"), r, "-, -");
 }
 
+TEST(path_work, a_kept_file_belongs_to_no_later_set)
+{
+    struct site site = {{SET, FILE_AT("/etc/b")}, .given_up = "kept 11 " KEYS};
+    struct path_record r = created("/keys/ann", KEYS);
+
+    expect(site, r, "keeps, -"); /* the host has missed the version that kept it */
+    r.state = PATH_KEPT;
+    expect(site, r, "-, -");
+    expect(without_path("kept 11 " KEYS "\nfile " KEYS "\ngone " KEYS), r, "-, -");
+    site.given_up = ""; /* a false condition keeps a file without a line */
+    expect(site, r, "-, -");
+}
+
+TEST(path_work, a_kept_file_returns_to_its_set_by_a_render_or_a_revert)
+{
+    struct site site = {{SET, FILE_AT("/etc/b")}, .given_up = "kept 11 " KEYS};
+    struct path_record r = created("/keys/ann", KEYS);
+
+    r.reclaimed_at = 11;
+    expect(site, r, "deletes, -");
+    site.given_up = "kept 20 " KEYS;
+    expect(site, r, "keeps, -");
+    r.state = PATH_KEPT;
+    site.given_up = "kept 20 " KEYS "\nback 15";
+    expect(site, r, "deletes, -");
+}
+
+TEST(path_work, a_host_that_returns_to_its_group_deletes_revoked_entries)
+{
+    struct path_record r = created("/keys/ann", KEYS);
+
+    r.state = PATH_KEPT;
+    r.is_left_behind = true;
+    expect((struct site){{SET, FILE_AT("/etc/b")}, .given_up = ""}, r, "deletes, -");
+}
+
 TEST_MAIN(UNIT(path_work, a_file_stays_unless_the_last_line_gives_it_up),
     UNIT(path_work, a_file_of_a_lost_version_needs_no_line_of_its_own),
     UNIT(path_work, a_wanted_path_is_never_given_up),
     UNIT(path_work, an_entry_goes_under_any_name_of_its_set),
     UNIT(path_work, the_nearest_service_stands_in_for_a_lost_service),
     UNIT(path_work, an_equal_original_returns_only_by_a_revert),
-    UNIT(path_work, a_revert_gives_a_kept_file_as_it_was_then))
+    UNIT(path_work, a_revert_gives_a_kept_file_as_it_was_then),
+    UNIT(path_work, a_kept_file_belongs_to_no_later_set),
+    UNIT(path_work, a_kept_file_returns_to_its_set_by_a_render_or_a_revert),
+    UNIT(path_work, a_host_that_returns_to_its_group_deletes_revoked_entries))

@@ -3,3 +3,4 @@ decree_integration_test(renewed_secrets)
 decree_python_test(integration/old_secrets "old_secrets.OldSecrets;old_secrets.LargeRenewals")
 decree_python_test(integration/old_secrets_previous old_secrets.PreviousRelease LONG TIMEOUT 3600) # builds the release
 decree_integration_test(foreign_secrets)
+decree_integration_test(private_secrets)
