@@ -2,7 +2,7 @@ set(layers files records pages config rollout health cycle render site source dr
 
 # Also for decreed-trial, a small program that starts quickly.
 decree_library(trial
-    SOURCES files/path_follow.c files/place.c files/trial.c files/trial_command.c files/trial_mounts.c
+    SOURCES files/path_follow.c files/place.c files/trial.c files/trial_base.c files/trial_command.c files/trial_mounts.c
         files/file_copy.c files/file_meta.c files/place_make.c
     LIBS decree_base)
 # Also for a join and for `decree pin`.
@@ -47,7 +47,7 @@ decree_library(agent
         source/feed.c source/host_pause.c source/origins.c source/host_rights.c source/site_follower.c source/source.c
         source/store_link.c source/witness.c
         change/change.c change/change_end.c change/change_file.c change/change_hazards.c change/change_swap.c
-        change/change_tests.c change/change_undo.c change/change_units.c change/check_run.c change/check_source.c
+        change/change_tests.c change/change_undo.c change/change_units.c change/check_run.c change/check_source.c change/check_warnings.c
         change/change_edits.c change/edit_advice.c change/change_paths.c change/change_records.c change/file_access.c change/file_job.c change/path_work.c
         change/instance_check.c change/job_check.c change/saved_values.c change/renderer.c
         change/service_command.c change/service_facts.c change/foreign_path.c change/step_files.c change/setups.c change/shrink_guard.c change/template_edits.c
@@ -59,7 +59,7 @@ decree_library(agent
         runner/runner_pages.c runner/runner_reloads.c runner/job_mask.c runner/runner_restarts.c runner/runner_setup.c runner/runner_units.c runner/runner_values.c runner/service_set.c runner/service_watches.c
         report/host_jobs.c report/host_status.c report/job_publisher.c report/job_reporter.c report/pace.c report/reporter.c
         plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_hazards.c plan/plan_service.c plan/plan_units.c plan/rejected_lines.c plan/plan_watch.c
-        plan/extra_files.c plan/planner.c plan/proposal.c plan/proposal_rules.c plan/why.c
+        plan/extra_files.c plan/other_checks.c plan/other_checks_list.c plan/planner.c plan/proposal.c plan/proposal_rules.c plan/why.c
         turn/call_link.c turn/tryout_service.c turn/tryout.c turn/tryouts.c turn/key_view.c turn/late_gate.c
         turn/late_host.c turn/late_record.c turn/late_rules.c turn/late_slot.c turn/leftovers.c
         turn/plan_desk.c turn/turn_failure.c turn/turn_proposal.c plan/proposal_rules.c turn/turn_shell.c
@@ -74,6 +74,7 @@ decree_unit_test(change_faults LIBS decree_agent)
 if(TARGET test_change_faults AND CMAKE_BUILD_TYPE STREQUAL "Quick")
     target_compile_definitions(test_change_faults PRIVATE STRIDE=5)
 endif()
+decree_unit_test(check_warnings LIBS decree_agent)
 decree_unit_test(cycle_scenarios LIBS decree_agent)
 decree_unit_test(file_access LIBS decree_agent)
 decree_unit_test(mask LIBS decree_agent)

@@ -71,6 +71,7 @@ static void rename_line(const struct renaming *r, struct service_line *s)
     s->reason.cause = rename_text(r, s->reason.cause);
     s->cohort = rename_text(r, s->cohort);
     s->key_counts = rename_tallies(r, s->key_counts);
+    s->lost_edit = rename_text(r, s->lost_edit);
     s->why_reloaded = rename_text(r, s->why_reloaded);
 }
 

@@ -139,6 +139,8 @@ bool service_line_parse(struct arena *a, struct bytes line, struct service_line 
         .success_ms = field_count(json, "success_ms"),
         .file_changed_ms = field_count(json, "file_changed_ms"),
         .updates = update_counts_read(json),
+        .lost_edit = field_text(a, json, "lost_edit"),
+        .lost_edit_revision = field_count(json, "lost_edit_revision"),
         .why_reloaded = field_text(a, json, "why_reloaded"),
         .reloaded_ms = field_count(json, "reloaded_ms"),
         .apart_from = ""};

@@ -72,6 +72,9 @@ struct service_line {
     int64_t since_ms, success_ms, file_changed_ms, reloaded_ms;
     struct update_counts updates;
     const char *why_reloaded; /* why the last update was replaced by a reload */
+    /* A put has overwritten an edit by hand: the file and its copy, and the revision of the put. */
+    const char *lost_edit;
+    int64_t lost_edit_revision;
 
     /* Commands fill these members, and the agent never does. */
     bool is_behind;         /* it is ok, but the store has newer keys */

@@ -33,6 +33,8 @@ json_t *service_line_json(const struct service_line *s)
     field_set_count(line, "unlisted_dests", s->n_unlisted_dests);
     update_counts_write(&s->updates, line);
     field_set_text(line, "why_reloaded", s->why_reloaded);
+    field_set_text(line, "lost_edit", s->lost_edit);
+    field_set_count(line, "lost_edit_revision", s->lost_edit_revision);
     field_set_text(line, "waits_for", s->waits_for);
     field_set_text(line, "group", s->cohort);
     field_set_text(line, "from", s->from);
@@ -114,9 +116,9 @@ static void list_facts(struct strbuf *out, const struct service_line *s)
         s->is_stale, s->is_settled, s->is_redefined, s->has_live, s->has_own, s->reason.is_cut,
         s->reason.is_host_defect, s->reason.is_left_down, s->reason.is_kept_edit,
         s->key_counts.items != NULL, s->since_ms, s->success_ms, s->file_changed_ms, s->reloaded_ms,
-        s->n_unlisted_dests, s->has_journal, s->has_run_setup};
+        s->n_unlisted_dests, s->has_journal, s->has_run_setup, s->lost_edit_revision};
     const char *const texts[] = {s->name, s->dest, s->from, s->overrides, s->reason.cause,
-        s->reason.output_path, s->waits_for, s->cohort, s->why_reloaded};
+        s->reason.output_path, s->waits_for, s->cohort, s->why_reloaded, s->lost_edit};
 
     strbuf_append(out, &s->updates, sizeof(s->updates));
     strbuf_append(out, numbers, sizeof(numbers));

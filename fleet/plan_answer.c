@@ -74,6 +74,7 @@ static struct plan_line read_line(struct arena *a, const json_t *json)
         .reload = field_text(a, json, "reload"),
         .is_compared = json_object_get(json, "n_files") != NULL,
         .files = field_texts(a, json, "files"),
+        .deleted = field_texts(a, json, "deleted"),
         .n_files = field_count(json, "n_files"),
         .n_added = field_count(json, "added"),
         .n_removed = field_count(json, "removed"),
@@ -253,6 +254,7 @@ json_t *plan_line_json(const struct plan_line *line, const char *host)
     if (line->warnings.n > 0) {
         (void)json_object_set_new(json, "warnings", texts_json(line->warnings));
     }
+    field_set_texts(json, "deleted", line->deleted);
     hazards_write(line->hazards, json);
     write_units(line, json);
     if (line->n_drift > 0) {
@@ -285,6 +287,9 @@ void plan_answer_add(struct plan_answer_writer *w, const struct plan_line *line,
     if (line->n_drift > 0 && w->bytes + json_dumpb(json, NULL, 0, JSON_COMPACT) > DRIFT_BYTES_MAX) {
         (void)json_object_del(json, "drift");
         field_set_count(json, "unnamed_drift", line->n_unnamed_drift + (int64_t)line->n_drift);
+    }
+    if (line->deleted.n > line->files.n && w->bytes > DRIFT_BYTES_MAX) {
+        field_set_texts(json, "deleted", (struct texts){line->deleted.items, line->files.n});
     }
     w->bytes += json_dumpb(json, NULL, 0, JSON_COMPACT);
     w->lines = w->lines != NULL ? w->lines : json_array();

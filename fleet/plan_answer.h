@@ -65,6 +65,10 @@ extern const char *const drift_kind_names[DRIFT_KINDS];
 
 enum { PLAN_DRIFT_MAX = 200 }; /* a line names so many files, and only counts the rest */
 
+/* A line names so many bytes of deleted paths. With a list for each service, an answer that has
+ * become large names only those in `files`. */
+enum { PLAN_DELETED_BYTES_MAX = 96 * 1024 };
+
 struct plan_drift {
     enum drift_kind kind;
     const char *path;
@@ -99,8 +103,9 @@ struct plan_line {
     enum plan_control control;
     enum plan_setup setup;
     const char *reload;
-    bool is_compared;   /* `files`, n_files, n_added and n_removed are valid */
-    struct texts files; /* the changed files; a long list is cut */
+    bool is_compared;     /* `files`, n_files, n_added and n_removed are valid */
+    struct texts files;   /* the changed files; a long list is cut */
+    struct texts deleted; /* the files that the host deletes, even those that `files` lacks */
     int64_t n_files, n_added, n_removed;
     struct bytes diff_key; /* the key of the diff below PLAN_DIFFS; may be empty */
     bool is_diff_sealed;   /* the diff is encrypted for the command; see SITE_PROPOSED_READER */

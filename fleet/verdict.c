@@ -505,6 +505,12 @@ static const char *find_ignored(const struct written_change *c, const struct ser
     return NULL;
 }
 
+static bool has_lost_edit(
+    const struct written_change *c, const struct service_line *line, struct service_verdict s)
+{
+    return s.concern == CONCERN_CHANGED && line->lost_edit_revision >= MAX(c->revision, 1);
+}
+
 struct verdict verdict_on_host(struct written_change *c, const struct verdict_host *host)
 {
     const struct host_record *r = host->record;
@@ -534,6 +540,10 @@ struct verdict verdict_on_host(struct written_change *c, const struct verdict_ho
             verdict_deinit(&v);
             v = verdict_by_service(ARRIVAL_BROKEN, line);
             v.state = ARRIVAL_ARRIVED;
+        } else if (v.state == ARRIVAL_ARRIVED && has_lost_edit(c, line, s)) {
+            verdict_deinit(&v);
+            v = by_host(ARRIVAL_ARRIVED, xstrdup(line->lost_edit));
+            v.service = xstrdup(line->name);
         }
     }
     if (v.is_concerned && r != NULL && !host->is_alive) {

@@ -24,8 +24,8 @@ struct version_proof {
     int64_t reverts_to;    /* as in struct version_place */
     int64_t reverts_until; /* as in struct version_place */
     bool repairs;          /* hosts write the files again that were edited before this version */
-    /* Found by the reader: false if a release before 0.10.0 has stored the version. Its programs may
-     * rely on a secret that all users can read. */
+    /* Found by the reader: false if a release before 0.10.0 has stored the version. Its programs
+     * may rely on a secret that all users can read. */
     bool protects_secrets;
     struct texts services; /* these services need no further canary */
     struct texts except;   /* on these hosts, `services` does not count as tested */

@@ -9,8 +9,9 @@
 #include "hazard.h"
 #include "service_render.h"
 
-/* The host closes a public file that gets its first secret (file_access.h), and the program may then
- * be unable to read it. So a change that can stop counts this file as exposed, and asks for a mode. */
+/* The host closes a public file that gets its first secret (file_access.h), and the program may
+ * then be unable to read it. So a change that can stop counts this file as exposed, and asks for a
+ * mode. */
 enum exposure_view { EXPOSED_UNLESS_CLOSED, EXPOSED_AS_WRITTEN };
 
 /* Adds the files whose secrets each user of the host can read, now or after the change. */

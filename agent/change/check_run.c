@@ -9,6 +9,7 @@
 
 #include "argv.h"
 #include "change_edits.h"
+#include "check_warnings.h"
 #include "file_put.h"
 
 enum { REPETITIONS_MAX = 3 }; /* live keys may change files all the time */
@@ -47,42 +48,32 @@ static bool runs_here(const struct check_run *run, const struct command *c)
     return command_names_src(c) == (run->place == CHECK_STAGED);
 }
 
-/* Other services go on meanwhile, so each command gets their files anew. */
-static const struct trial *make_whole_trial(struct check_run *run, struct step_files *others)
-{
-    struct trial_file *files;
-
-    if (run->list_step != NULL && !run->is_alone) {
-        run->list_step(run, others);
-    }
-    files = xcalloc(run->trial.n + others->n + 1, sizeof(*files));
-    for (size_t i = 0; i < run->trial.n + others->n; i++) {
-        files[i] = i < run->trial.n ? run->trial.files[i] : others->files[i - run->trial.n];
-    }
-    free((void *)run->whole.files);
-    run->whole = run->trial;
-    run->whole.files = files;
-    run->whole.n += others->n;
-    return &run->whole;
-}
-
+/* Other services go on meanwhile, so each command asks for their files anew. */
 static void start_command(
     struct check_run *run, const struct command *c, const struct change_file *f)
 {
-    _cleanup_(step_files_deinit) struct step_files others = {0};
     const char *src = source_for(run, f); /* it adds to the trial */
+    const bool has_trial = run->place == CHECK_IN_TRIAL;
 
+    run->trial.base =
+        has_trial && run->find_base != NULL && !run->is_alone ? run->find_base(run) : NULL;
     service_command_start(&run->command, run->change->s, c, src, f != NULL ? f->dest : NULL,
-        run->place == CHECK_IN_TRIAL ? make_whole_trial(run, &others) : NULL, on_check);
+        has_trial ? &run->trial : NULL, on_check);
+}
+
+/* `nginx -t` gives the directories of the running workers to the user in the new files. */
+bool check_would_chown(const struct service *s)
+{
+    const char *program = service_proxy_program(s);
+
+    return program != NULL && strcmp(program, "nginx") == 0;
 }
 
 static bool start_next(struct check_run *run)
 {
     const size_t last = run->place == CHECK_LIVE && run->is_blind ? 0 : run->rendered->n;
-    const char *program = service_proxy_program(run->change->s);
 
-    /* `nginx -t` gives the directories of the running workers to the user in the new files. */
-    run->trial.disarms_chown = program != NULL && strcmp(program, "nginx") == 0;
+    run->trial.disarms_chown = check_would_chown(run->change->s);
     while (run->next <= last) {
         size_t i = run->next++;
         const struct change_file *f = i > 0 ? &run->change->files[i - 1] : NULL;
@@ -238,12 +229,31 @@ static bool has_failed_blindly(const struct check_run *run)
 /* A place that no trial can cover, such as a new file in /, must not cost other services theirs. */
 static bool repeat_alone(struct check_run *run)
 {
-    if (!run->command.is_impossible || run->is_canceled || run->whole.n == run->trial.n) {
+    if (!run->command.is_impossible || run->is_canceled || run->trial.base == NULL) {
         return false;
     }
     run->is_alone = true;
     run->next--;
     return start_next(run);
+}
+
+static void forget_warnings(struct check_run *run, size_t first_position)
+{
+    while (run->n_warned > 0 && run->warned[run->n_warned - 1].position >= first_position) {
+        free(run->warned[--run->n_warned].output);
+    }
+}
+
+/* The checks may begin again with other files, and only their last round counts. */
+static void note_warnings(struct check_run *run)
+{
+    struct service_command *c = &run->command;
+
+    forget_warnings(run, run->next - 1);
+    if (c->is_plan && c->ok && c->remarks != NULL && check_output_warns(c->remarks)) {
+        LIST_ADD(run->warned, run->n_warned) =
+            (struct warned_check){run->next - 1, TAKE_PTR(c->remarks)};
+    }
 }
 
 static void on_check(struct service_command *command)
@@ -252,6 +262,7 @@ static void on_check(struct service_command *command)
     enum sieve_step step;
 
     remove_source(run);
+    note_warnings(run);
     if (repeat_alone(run) || (is_doubtful(run) && repeat(run))) {
         return;
     }
@@ -363,8 +374,8 @@ void check_run_reset(struct check_run *run)
     remove_source(run);
     sieve_deinit(&run->sieve);
     free(TAKE_PTR(run->trial_files));
-    free((void *)run->whole.files);
-    run->whole = (struct trial){0};
+    forget_warnings(run, 0);
+    free(TAKE_PTR(run->warned));
     finding_clear(&run->failure);
     service_command_deinit(&run->command);
     run->command.paths = NULL;

@@ -25,6 +25,12 @@ enum check_result {
     CHECK_IMPOSSIBLE, /* the mounts of the trial have failed */
 };
 
+/* A check that has passed in a plan, and has printed a warning. */
+struct warned_check {
+    size_t position; /* 0 for the check of the service, else the index of its file plus 1 */
+    char *output;    /* owned */
+};
+
 struct check_run {
     /* Given, and borrowed. */
     struct service_command command; /* with its given members */
@@ -33,8 +39,8 @@ struct check_run {
     bool hides_causes; /* from the reason of a left-out file */
     void (*done)(struct check_run *run);
     bool is_known; /* the installed service has the same check; a new check may just be mistyped */
-    /* Adds the files that other services install in the same step. Or NULL. */
-    void (*list_step)(struct check_run *run, struct step_files *ret);
+    /* Returns the files of the whole step; NULL if no other service has any. Or NULL. */
+    const struct trial_base *(*find_base)(struct check_run *run);
 
     bool awaits_step; /* the caller's note: other services have yet to find their files */
 
@@ -43,7 +49,9 @@ struct check_run {
     bool has_verdict;       /* the last check has run to its end, or to its timeout */
     struct finding failure; /* of the last check that has failed, also in the sieve */
     size_t n_tries_without_edits;
-    bool is_blind; /* the check of the service, in each of its runs */
+    bool is_blind;               /* the check of the service, in each of its runs */
+    struct warned_check *warned; /* owned */
+    size_t n_warned;
 
     /* Private. */
     enum check_place place;
@@ -54,14 +62,15 @@ struct check_run {
     int output_fd; /* of the command, while it has none */
     struct trial_file *trial_files;
     struct trial trial;
-    struct trial whole; /* of the last command: `trial` and the rest of the step; owns its list */
-    bool is_alone;      /* the mounts for the rest of the step have failed */
+    bool is_alone; /* the mounts for the rest of the step have failed */
     struct sieve sieve;
     struct check_source source;
 };
 
 /* For is_known. installed may be NULL. */
 bool check_is_known(const struct service *s, const struct service *installed);
+/* For disarms_chown in struct trial. */
+bool check_would_chown(const struct service *s);
 /* Returns false if there is no such check. Else `done` follows, later. */
 bool check_run_start(struct check_run *run, enum check_place place);
 /* The file of the last check; NULL for the check of the service. */

@@ -15,8 +15,8 @@ struct access_facts {
     bool names_mode; /* the section itself has a `mode` */
     struct place_look now;
 
-    bool reads_secret; /* the template has read a secret key, even if it does not print it */
-    bool has_secret;   /* the same, or the file has a private key; but never for a unit */
+    bool reads_secret;    /* the template has read a secret key, even if it does not print it */
+    bool has_secret;      /* the same, or the file has a private key; but never for a unit */
     bool is_first_secret; /* the file on this host has had no secret so far */
     bool is_exempt;       /* the program may rely on a public file, as under confd */
 

@@ -255,7 +255,8 @@ static struct path_work keep(const struct path_record *r)
     return (struct path_work){r->state == PATH_MANAGED ? FATE_KEPT : FATE_NONE, .state = PATH_KEPT};
 }
 
-/* When the host returns to the group, it deletes the entries that have left their sets meanwhile. */
+/* When the host returns to the group, it deletes the entries that have left their sets meanwhile.
+ */
 static struct path_work leave_behind(const struct path_record *r)
 {
     struct path_work work = keep(r);

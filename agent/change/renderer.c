@@ -215,28 +215,28 @@ static bool needs_marks(const struct rendered *all, const struct service *s)
     return ret;
 }
 
-static bool may_expose(const struct rendered_file *f)
+static bool may_expose(const struct renderer *r, const struct rendered_file *f)
 {
     struct stat st;
 
     if (f->file->kind != FILE_TEMPLATE || f->n_found == 0) {
         return false;
     }
-    if (unit_path_is_of_systemd(f->dest)) {
+    if (unit_path_is_of_systemd(f->dest) || r->has_rollback) {
         return true;
     }
     return f->attrs.mode == (mode_t)-1 && stat(f->dest, &st) == 0 && (st.st_mode & S_IROTH) != 0;
 }
 
 /* A mark comes before its secret, so only a new value needs a new look at the marks. During an
- * apply, the plan has had that look. */
+ * apply, the call has brought them. */
 static bool guards_need_marks(const struct renderer *r, const struct service *s)
 {
     if (s->is_confd || r->feed->is_in_tryout || r->files.values_digest == r->marked_digest) {
         return false;
     }
     for (size_t i = 0; i < r->files.n; i++) {
-        if (may_expose(&r->files.files[i])) {
+        if (may_expose(r, &r->files.files[i])) {
             return true;
         }
     }

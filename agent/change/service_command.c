@@ -158,7 +158,7 @@ static void on_hook(void *data, const struct hook_result *whole)
     c->found_stopped = c->ok && c->is_job && bytes_eq(r->output, bytes_str(UNIT_JOB_STOPPED_TEXT));
     c->found_stopped = c->found_stopped || c->verdict == RELOAD_SPARED;
     c->took_ms = r->took_ms;
-    if (c->ok && c->is_job && r->output.len > 0) {
+    if (((c->ok && c->is_job) || c->is_plan) && r->output.len > 0) {
         c->remarks = xstrndup((const char *)r->output.data, r->output.len);
     }
     free(c->error);

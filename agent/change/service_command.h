@@ -57,7 +57,7 @@ struct service_command {
     bool has_bad_page;  /* `error` names it, even if ok */
     char *error;        /* owned; "exited with status 1"; NULL when ok */
     char *output_path;  /* owned; where its output is, or NULL */
-    char *remarks;      /* owned; the output of a successful job, or NULL */
+    char *remarks;      /* owned; the output of a successful job or in a plan, or NULL */
     uint64_t took_ms;
     enum reload_verdict verdict;
 

@@ -3,6 +3,7 @@
 #include "step_files.h"
 
 #include "change_tests.h"
+#include "file_put.h"
 
 static void add(struct step_files *step, struct trial_file file, const char *service)
 {
@@ -55,14 +56,14 @@ void step_files_add_copies(struct step_files *step, const struct change *c)
     }
 }
 
-void step_files_add_others(
-    struct step_files *step, const struct step_files *from, const char *service)
+bool step_files_have_others(const struct step_files *step, const char *service)
 {
-    for (size_t i = 0; i < from->n; i++) {
-        if (strcmp(from->services[i], service) != 0) {
-            add(step, from->files[i], from->services[i]);
+    for (size_t i = 0; i < step->n; i++) {
+        if (strcmp(step->services[i], service) != 0) {
+            return true;
         }
     }
+    return false;
 }
 
 void step_files_deinit(struct step_files *step)
@@ -71,4 +72,18 @@ void step_files_deinit(struct step_files *step)
     free((void *)step->services);
     arena_deinit(&step->memory);
     *step = (struct step_files){0};
+}
+
+bool step_base_is_current(const struct step_base *b, uint64_t id)
+{
+    return b->trial.is_open && b->id == id && !file_put_has_run_since(b->put_mark);
+}
+
+/* After a failure the base stays closed, and each trial with it says that it is impossible. */
+void step_base_renew(struct step_base *b, const struct step_files *step, uint64_t id)
+{
+    trial_base_close(&b->trial);
+    b->id = id;
+    b->put_mark = file_put_mark();
+    (void)trial_base_open(&b->trial, trial_list(&(struct trial){step->files, .n = step->n}));
 }

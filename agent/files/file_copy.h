@@ -37,7 +37,8 @@ int file_copy_link(int from_dir, const char *from, int to_dir, const char *to);
 constexpr int FILE_COPY_GENERATIONS = 5;
 
 /* Call it before a further copy replaces `name`. The present copy also becomes NAME.1, NAME.1
- * becomes NAME.2, and so on, and the oldest goes. A repeated call does nothing. Returns 0 or -errno.
+ * becomes NAME.2, and so on, and the oldest goes. A repeated call does nothing. Returns 0 or
+ * -errno.
  */
 int file_copy_age(int dir_fd, const char *name);
 

@@ -25,6 +25,17 @@ struct plan {
     bool in_user_namespace, disarms_chown;
 };
 
+static void plan_deinit(struct plan *p)
+{
+    for (size_t i = 0; i < p->n; i++) {
+        free(p->places[i].directory);
+    }
+    free(p->places);
+    if (p->list_len > 0) {
+        (void)munmap(p->list, p->list_len);
+    }
+}
+
 _printf_(2, 3) static int fail(int rc, const char *fmt, ...)
 {
     va_list ap;
@@ -54,6 +65,7 @@ static void enc_text(struct strbuf *list, const char *text)
 int trial_list(const struct trial *t)
 {
     _cleanup_strbuf_ struct strbuf list = {0};
+    _cleanup_close_ int fd = -1;
 
     enc_text(&list, t->alias != NULL ? t->alias : "");
     enc_text(&list, t->alias != NULL ? t->aliased : "");
@@ -68,7 +80,8 @@ int trial_list(const struct trial *t)
         enc_varint(&list, f->dirs.from);
         enc_bytes(&list, f->contents);
     }
-    return file_in_memory(strbuf_bytes(&list));
+    fd = file_in_memory(strbuf_bytes(&list));
+    return fd >= 0 && t->base != NULL ? trial_base_pack(t->base, fd) : TAKE_FD(fd);
 }
 
 static int by_directory(const void *a, const void *b)
@@ -133,17 +146,17 @@ static struct trial_file dec_file(struct dec *d)
     return f;
 }
 
-static int read_list(struct plan *p)
+static int read_list(int fd, struct plan *p)
 {
     struct stat st;
     struct dec d;
 
     /* Without a list the command would judge the old files. */
-    if (fstat(STDIN_FILENO, &st) < 0 || !S_ISREG(st.st_mode)) {
+    if (fstat(fd, &st) < 0 || !S_ISREG(st.st_mode)) {
         return fail(-EBADF, "the list of files needs memfd_create or /dev/shm");
     }
     if (st.st_size > 0) {
-        p->list = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, STDIN_FILENO, 0);
+        p->list = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
         if (p->list == MAP_FAILED) {
             return fail(-errno, "the list of files on standard input");
         }
@@ -236,33 +249,59 @@ static int make_alias(const struct plan *p)
 
 /* ---- the whole ---- */
 
+static int mount_files(const struct plan *p, enum trial_layer layer)
+{
+    _cleanup_err_ struct err e = {0};
+    const int rc = trial_mounts_make(p->places, p->n, layer, p->in_user_namespace, &e);
+
+    if (e.text != NULL) {
+        (void)fprintf(stderr, TRIAL_IMPOSSIBLE_TEXT "%s\n", e.text);
+    }
+    return rc;
+}
+
+static int make_base(const struct trial_base *base, struct plan *own)
+{
+    _cleanup_(plan_deinit) struct plan p = {.in_user_namespace = own->in_user_namespace};
+    int rc = read_list(base->list_fd, &p);
+
+    rc = rc == 0 ? enter_namespace(&p) : rc;
+    rc = rc == 0 ? mount_files(&p, TRIAL_BASE) : rc;
+    if (rc == 0) {
+        trial_base_shelve(base, p.in_user_namespace);
+    }
+    own->in_user_namespace = p.in_user_namespace;
+    return rc;
+}
+
+/* Reads the lists, and enters a namespace of its own, which has the files of the base. */
+static int begin(struct plan *p)
+{
+    _cleanup_(trial_base_close) struct trial_base base = {0};
+    _cleanup_close_ int list = trial_base_unpack(STDIN_FILENO, &base);
+    int rc = read_list(base.is_open ? list : STDIN_FILENO, p);
+
+    if (rc == 0 && base.is_open && !trial_base_enter(&base, &p->in_user_namespace)) {
+        rc = make_base(&base, p);
+    }
+    return rc == 0 ? enter_namespace(p) : rc;
+}
+
 static int prepare(int *ret_watch)
 {
     _cleanup_close_ int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
     char buffer[PATH_MAX];
     const char *directory = getcwd(buffer, sizeof(buffer)) != NULL ? buffer : "/";
-    _cleanup_err_ struct err e = {0};
-    struct plan p = {0};
-    int rc = read_list(&p);
+    _cleanup_(plan_deinit) struct plan p = {0};
+    int rc = begin(&p);
 
-    rc = rc == 0 ? enter_namespace(&p) : rc;
-    rc = rc == 0 ? trial_mounts_make(p.places, p.n, p.in_user_namespace, &e) : rc;
+    rc = rc == 0 ? mount_files(&p, TRIAL_OWN) : rc;
     rc = rc == 0 && p.alias[0] != '\0' ? make_alias(&p) : rc;
-    if (e.text != NULL) {
-        (void)fprintf(stderr, TRIAL_IMPOSSIBLE_TEXT "%s\n", e.text);
-    }
     if (rc == 0) {
         *ret_watch = trial_command_watch(p.places, p.n);
     }
     if (rc == 0 && p.disarms_chown) {
         trial_command_disarm_chown();
-    }
-    for (size_t i = 0; i < p.n; i++) {
-        free(p.places[i].directory);
-    }
-    free(p.places);
-    if (p.list_len > 0) {
-        (void)munmap(p.list, p.list_len);
     }
     if (rc == 0 && chdir(directory) < 0) {
         rc = fail(-errno, "%s", directory);

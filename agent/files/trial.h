@@ -13,6 +13,7 @@
 #include <stddef.h>
 
 #include "place.h"
+#include "trial_base.h"
 
 struct trial_file {
     const char *dest;      /* absolute */
@@ -30,6 +31,7 @@ struct trial {
     /* Unless `alias` is NULL: within the trial, this directory has only TRIAL_ALIAS_NAME, a link to
      * the directory of the file `aliased`. */
     const char *alias, *aliased;
+    const struct trial_base *base; /* further files, below those of this trial; or NULL */
     bool disarms_chown; /* it succeeds, and does nothing */
 };
 

@@ -4,7 +4,8 @@
  *      of a file. The cover is an overlay with a tmpfs on top. An overlay hides mounts and
  *      disconnects sockets and FIFOs, and Linux stacks only two overlays. So these entries and all
  *      subdirectories are bound into the cover. Without overlays, all entries are;
- *   2. a bind mount of each new file over its destination.
+ *   2. a bind mount of each new file over its destination. A base writes its files into the cover
+ *      instead, and covers a directory with many changed files for this purpose.
  *
  * The directory may belong to a user, who could exchange a file and a link to a program of root at
  * any moment. So everything is opened without following links, and mounted by its descriptor: the
@@ -25,7 +26,11 @@
 /* Covers are made here, while a tmpfs hides it. /proc exists wherever commands run. */
 #define SCRATCH "/proc"
 
+/* A cover costs a mount for each subdirectory, so it pays only for several files. */
+constexpr size_t BOUND_FILES_MAX = 4;
+
 struct mounter {
+    enum trial_layer layer;
     bool in_user_namespace;
     unsigned n_scratch; /* directories in the tmpfs; 0: it is not mounted */
 };
@@ -249,6 +254,44 @@ static int make_parents(const struct mounter *m, int cover, const struct trial_p
     return place_make_parents(cover, f->name, &dirs);
 }
 
+/* The tmpfs or a user namespace may not allow each attribute, and the check then runs without. */
+static void inherit_attributes(int fd, const struct directory *d, const struct trial_place *f)
+{
+    _cleanup_(live_file_close) struct live_file live = {.fd = -1};
+    _cleanup_(file_meta_deinit) struct file_meta meta = {0};
+
+    if (f->file.inherits && live_file_open(d->fd, f->name, &live) == 0 && live.fd >= 0) {
+        meta = file_meta_derive(&live.meta, &f->file.attrs);
+        (void)file_meta_set_access(fd, &meta);
+    }
+}
+
+/* Returns the descriptor of the new file, or -1 with errno. */
+static int write_file(
+    int parent, const char *name, const struct directory *d, const struct trial_place *f)
+{
+    _cleanup_close_ int fd = openat(parent, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    const struct file_attrs *attrs = &f->file.attrs;
+
+    if (fd < 0 || file_write_all(fd, f->file.contents) < 0) {
+        return -1;
+    }
+    inherit_attributes(fd, d, f);
+    if ((geteuid() == 0 && fchown(fd, attrs->uid, attrs->gid) < 0) || fchmod(fd, attrs->mode) < 0) {
+        return -1;
+    }
+    return TAKE_FD(fd);
+}
+
+static bool needs_own_mount(
+    const struct mounter *m, const struct directory *d, const struct trial_place *f)
+{
+    if (f->file.is_gone || is_link(f)) {
+        return false;
+    }
+    return m->layer == TRIAL_OWN || d->cover < 0 || f->file.source != NULL;
+}
+
 static int cover_file(
     const struct mounter *m, const struct directory *d, const struct trial_place *f)
 {
@@ -266,10 +309,18 @@ static int cover_file(
 
         return symlinkat(target, parent, last_name(f)) == 0 ? 0 : -errno;
     }
-    return f->file.is_gone ? 0 : make_empty_file(parent, last_name(f));
+    if (needs_own_mount(m, d, f)) {
+        return make_empty_file(parent, last_name(f));
+    }
+    if (!f->file.is_gone) {
+        _cleanup_close_ int fd = write_file(parent, last_name(f), d, f);
+
+        return fd >= 0 ? 0 : -errno;
+    }
+    return 0;
 }
 
-/* In the cover, each changed file is an empty file or the new link, or is missing. */
+/* The files come first. Afterwards a path may lead through a bound subdirectory to the host. */
 static int cover_directory(struct mounter *m, struct directory *d)
 {
     /* No path leads into a mount on top of the root directory. */
@@ -291,13 +342,31 @@ static int cover_directory(struct mounter *m, struct directory *d)
     return mount_fd(d->cover, d->fd, MS_MOVE);
 }
 
-static bool needs_cover(const struct directory *d)
+/* A base has mostly made the entries already. */
+static bool has_entry(const struct directory *d, const struct trial_place *f)
 {
+    char target[PATH_MAX];
     struct stat st;
 
+    if (fstatat(d->fd, f->name, &st, AT_SYMLINK_NOFOLLOW) < 0) {
+        return f->file.is_gone && errno == ENOENT;
+    }
+    if (is_link(f)) {
+        const ssize_t len = readlinkat(d->fd, f->name, target, sizeof(target));
+
+        return len > 0 && bytes_eq(bytes_make(target, (size_t)len), f->file.contents);
+    }
+    return !f->file.is_gone && S_ISREG(st.st_mode);
+}
+
+static bool needs_cover(const struct mounter *m, const struct directory *d)
+{
+    if (m->layer == TRIAL_BASE && d->n > BOUND_FILES_MAX &&
+        strcmp(d->places->directory, "/") != 0) {
+        return true;
+    }
     for (const struct trial_place *f = d->places; f < d->places + d->n; f++) {
-        if (f->file.is_gone || is_link(f) || last_name(f) != f->name ||
-            fstatat(d->fd, f->name, &st, AT_SYMLINK_NOFOLLOW) < 0 || !S_ISREG(st.st_mode)) {
+        if (!has_entry(d, f)) {
             return true;
         }
     }
@@ -306,39 +375,18 @@ static bool needs_cover(const struct directory *d)
 
 /* ---- files ---- */
 
-/* The tmpfs or a user namespace may not allow each attribute, and the check then runs without. */
-static void inherit_attributes(int fd, const struct directory *d, const struct trial_place *f)
-{
-    _cleanup_(live_file_close) struct live_file live = {.fd = -1};
-    _cleanup_(file_meta_deinit) struct file_meta meta = {0};
-
-    if (f->file.inherits && live_file_open(d->fd, f->name, &live) == 0 && live.fd >= 0) {
-        meta = file_meta_derive(&live.meta, &f->file.attrs);
-        (void)file_meta_set_access(fd, &meta);
-    }
-}
-
 /* Returns the descriptor of the file in the tmpfs, or -1 with errno. The file's directory there
  * passes on its group and its default access list, as the real directory would. */
 static int write_to_memory(
     struct mounter *m, const struct directory *d, int parent, const struct trial_place *f)
 {
-    _cleanup_close_ int top = make_scratch(m), fd = -1;
-    const struct file_attrs *attrs = &f->file.attrs;
+    _cleanup_close_ int top = make_scratch(m);
 
     if (top < 0) {
         return -1;
     }
     (void)copy_attributes(m, parent, top);
-    fd = openat(top, "new", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0 || file_write_all(fd, f->file.contents) < 0) {
-        return -1;
-    }
-    inherit_attributes(fd, d, f);
-    if ((geteuid() == 0 && fchown(fd, attrs->uid, attrs->gid) < 0) || fchmod(fd, attrs->mode) < 0) {
-        return -1;
-    }
-    return TAKE_FD(fd);
+    return write_file(top, "new", d, f);
 }
 
 static int place_file(struct mounter *m, const struct directory *d, const struct trial_place *f)
@@ -368,12 +416,12 @@ static int place_files(struct mounter *m, struct directory *d, struct err *reter
     if (d->fd < 0) {
         return err_because(reterr, -errno, "cannot open %s", path);
     }
-    rc = needs_cover(d) ? cover_directory(m, d) : 0;
+    rc = needs_cover(m, d) ? cover_directory(m, d) : 0;
     if (rc < 0) {
         return err_because(reterr, rc, "cannot mount over the directory %s", path);
     }
     for (const struct trial_place *f = d->places; f < d->places + d->n; f++) {
-        rc = !f->file.is_gone && !is_link(f) ? place_file(m, d, f) : 0;
+        rc = needs_own_mount(m, d, f) ? place_file(m, d, f) : 0;
         if (rc < 0) {
             return err_because(reterr, rc, "cannot mount the new file over %s/%s", path, f->name);
         }
@@ -381,10 +429,10 @@ static int place_files(struct mounter *m, struct directory *d, struct err *reter
     return 0;
 }
 
-int trial_mounts_make(
-    const struct trial_place *places, size_t n, bool in_user_namespace, struct err *reterr)
+int trial_mounts_make(const struct trial_place *places, size_t n, enum trial_layer layer,
+    bool in_user_namespace, struct err *reterr)
 {
-    struct mounter m = {.in_user_namespace = in_user_namespace};
+    struct mounter m = {.layer = layer, .in_user_namespace = in_user_namespace};
     int rc = chdir("/proc/self/fd") == 0 ? 0 : err_because(reterr, -errno, "/proc/self/fd");
 
     for (size_t i = 0; i < n && rc == 0;) {

@@ -218,6 +218,20 @@ static int compare_lines(
     return 0;
 }
 
+static struct texts list_deleted(const struct change *c, struct arena *a)
+{
+    char **paths = arena_calloc(a, c->n + 1, sizeof(*paths));
+    size_t n = 0, n_bytes = 0;
+
+    for (size_t i = 0; i < c->n && n_bytes < PLAN_DELETED_BYTES_MAX; i++) {
+        if (c->files[i].kind == CHANGE_REMOVE) {
+            paths[n++] = (char *)c->files[i].dest;
+            n_bytes += strlen(c->files[i].dest) + strlen("\"\",");
+        }
+    }
+    return (struct texts){paths, n};
+}
+
 int plan_files_describe(const struct change *c, struct plan_line *line, struct arena *a,
     struct strbuf *diff, enum plan_sight sight, struct err *reterr)
 {
@@ -225,6 +239,7 @@ int plan_files_describe(const struct change *c, struct plan_line *line, struct a
     _cleanup_(place_dir_close) struct place_dir d = {.fd = -1};
 
     line->files = (struct texts){names, 0};
+    line->deleted = list_deleted(c, a);
     line->drift = arena_calloc(a, PLAN_DRIFT_MAX, sizeof(*line->drift));
     line->n_drift = 0;
     line->n_files = line->n_added = line->n_removed = line->n_unnamed_drift = 0;

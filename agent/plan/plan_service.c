@@ -489,13 +489,35 @@ static void on_checks(struct check_run *run)
     step(container_of(run, struct plan_service, checks));
 }
 
-static void list_step(struct check_run *run, struct step_files *ret)
+static const struct trial_base *find_base(struct check_run *run)
 {
     const struct plan_service *t = container_of(run, struct plan_service, checks);
+    const struct step_files *step = t->env.step;
 
-    if (t->env.step != NULL && !t->is_canceled) {
-        step_files_add_others(ret, t->env.step, t->s->name);
+    if (step == NULL || t->is_canceled || !step_files_have_others(step, t->s->name)) {
+        return NULL;
     }
+    if (!step_base_is_current(t->env.step_base, 0)) {
+        step_base_renew(t->env.step_base, step, 0);
+    }
+    return &t->env.step_base->trial;
+}
+
+static enum noted_checks checks_of(const struct plan_service *t)
+{
+    if (t->change.is_off || t->change.is_retired || awaits_setup(t)) {
+        return NOT_TO_CHECK;
+    }
+    return t->env.step != NULL && t->env.step->n > 0 ? CHECKED_IN_STEP : CHECKED_ALONE;
+}
+
+/* The host would take the change, unless the check of another service fails with it. */
+static void finish_agreeing(struct plan_service *t, enum plan_result result)
+{
+    if (t->env.other_checks != NULL) {
+        other_checks_list_note(t->env.other_checks, &t->checks, checks_of(t));
+    }
+    finish(t, result, "");
 }
 
 /* Whether the plan changes only live keys of the service, which shrink_max does not count. */
@@ -534,11 +556,11 @@ static void check_or_finish(struct plan_service *t, bool wants_check)
         finish_silently(t);
     } else if (awaits_setup(t) && !t->change.is_off) {
         t->line.setup = t->env.setup;
-        finish(t, PLAN_NO_CHECK, "");
+        finish_agreeing(t, PLAN_NO_CHECK);
     } else if (wants_check && check_run_start(&t->checks, CHECK_IN_TRIAL)) {
         t->state = TRY_CHECKING;
     } else {
-        finish(t, PLAN_NO_CHECK, "");
+        finish_agreeing(t, PLAN_NO_CHECK);
     }
 }
 
@@ -668,7 +690,7 @@ static void judge_check(struct plan_service *t)
     _cleanup_free_ char *note = NULL;
 
     if (run->result == CHECK_PASSED) {
-        finish(t, PLAN_PASSED, "");
+        finish_agreeing(t, PLAN_PASSED);
         return;
     }
     if (run->result == CHECK_FAILED) {
@@ -802,7 +824,7 @@ struct plan_service *plan_service_start(const struct plan_service_env *env, cons
         .question = *env->question,
         .checks = {
             env->command, &t->change, &t->rendered, .hides_causes = true, .done = on_checks}};
-    t->checks.list_step = list_step;
+    t->checks.find_base = find_base;
     t->checks.is_known = check_is_known(s, env->present);
     t->checks.command.is_plan = true;
     t->checks.command.program = NULL;

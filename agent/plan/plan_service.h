@@ -5,6 +5,7 @@
 
 #include "extra_files.h"
 #include "mirror.h"
+#include "other_checks_list.h"
 #include "plan_files.h"
 #include "plan_question.h"
 #include "service_command.h"
@@ -43,6 +44,8 @@ struct plan_service_env {
     /* The changed files of the version, borrowed as the values are. NULL: it has no part in them.
      */
     struct step_files *step;
+    struct step_base *step_base;            /* likewise */
+    struct other_checks_list *other_checks; /* likewise; NULL if the plan runs no checks */
     bool only_adds_to_step; /* it runs no check, and its line does not count */
     /* The keys with these reads that any current service ignores; sorted, and the caller's. */
     struct tree (*list_ignored)(void *data, const struct readset *reads);

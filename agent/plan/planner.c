@@ -5,7 +5,8 @@
  *            rollback    proposal    by service
  *
  * A check must see the changed files of all services (step_files.h). So if a version may change
- * several of them, a first pass over the services only gathers these files.
+ * several of them, a first pass over the services only gathers these files. After the last
+ * service, the remaining checks of the host run (other_checks.h).
  *
  * The plan of an apply also tests the health of the host meanwhile, and its proposal stays for the
  * call. The end of the plan ends each state. A failed request is repeated until then. */
@@ -15,6 +16,7 @@
 
 #include "host_tests.h"
 #include "log.h"
+#include "other_checks.h"
 #include "plan_keys.h"
 #include "plan_service.h"
 #include "scope.h"
@@ -49,6 +51,9 @@ struct round {
     bool has_due_setup;
     bool is_gathering; /* in the first pass */
     struct step_files step;
+    struct step_base step_base;
+    struct other_checks_list other_checks;
+    bool needs_other_checks;
     struct plan_answer_writer answer;
     struct tree diffs;
 };
@@ -59,9 +64,10 @@ struct planner {
     struct round round;
     struct proposal *kept;       /* of the open plan, after its answer; or NULL */
     struct plan_service *trying; /* may be of an earlier round: one check runs at a time */
+    struct other_checks *checking; /* likewise */
     struct answer_sender sender;
     uv_timer_t step_timer, progress_timer, limit_timer;
-    unsigned n_refs; /* timers and `trying` */
+    unsigned n_refs; /* timers, `trying` and `checking` */
 };
 
 static void step(struct planner *p);
@@ -91,6 +97,9 @@ static void end_round(struct planner *p)
     if (p->trying != NULL) {
         plan_service_cancel(p->trying);
     }
+    if (p->checking != NULL) {
+        other_checks_cancel(p->checking);
+    }
     (void)uv_timer_stop(&p->step_timer);
     (void)uv_timer_stop(&p->progress_timer);
     (void)uv_timer_stop(&p->limit_timer);
@@ -100,6 +109,8 @@ static void end_round(struct planner *p)
     json_decref(r->answer.lines);
     tree_deinit(&r->diffs);
     step_files_deinit(&r->step);
+    trial_base_close(&r->step_base.trial);
+    other_checks_list_deinit(&r->other_checks);
     arena_deinit(&r->memory);
     *r = (struct round){0};
     p->env.on_idle(p->env.data);
@@ -133,6 +144,9 @@ static void add_line(void *data, const struct plan_line *line)
 {
     struct planner *p = data;
 
+    if (line->result == PLAN_REFUSED) { /* other checks would fail for the lack of its files */
+        p->round.needs_other_checks = false;
+    }
     plan_answer_add(&p->round.answer, line, p->env.set->o->name);
 }
 
@@ -147,10 +161,11 @@ static void fill_mask(const struct planner *p, struct mask *mask)
     service_set_fill_mask(p->env.set, mask);
 }
 
-static void take_line(struct planner *p, struct plan_line line, struct bytes diff)
+static void take_line(
+    struct planner *p, const struct service *s, struct plan_line line, struct bytes diff)
 {
     struct round *r = &p->round;
-    const struct service *s = r->proposal->services[r->n_tried - 1].s;
+    const bool has_output = !plan_result_agrees(line.result) || line.reason.output_path != NULL;
     _cleanup_mask_ struct mask mask = {.marks = bytes_str(r->question.marks)};
     _cleanup_strbuf_ struct strbuf known = {0}, masked = {0}, sealed = {0}, note = {0};
     _cleanup_free_ char *key = NULL;
@@ -158,7 +173,7 @@ static void take_line(struct planner *p, struct plan_line line, struct bytes dif
     if (diff.len > 0 && mask.marks.len > 0 && !v3_bool(r->proposal->reader, "private")) {
         mask.diffed = s->name;
     }
-    if (diff.len > 0 || !plan_result_agrees(line.result) || line.reason.left_out.n > 0) {
+    if (diff.len > 0 || has_output || line.reason.left_out.n > 0) {
         fill_mask(p, &mask);
     }
     why_note_plan(p->env.why, s, r->question.has_calls ? r->question.number : 0, &mask);
@@ -186,7 +201,7 @@ static void on_tried(void *data, const struct plan_line *line, struct bytes diff
 
     p->trying = NULL;
     if (line != NULL && !p->round.is_gathering) {
-        take_line(p, *line, diff);
+        take_line(p, p->round.proposal->services[p->round.n_tried - 1].s, *line, diff);
     }
     if (p->round.state == PLANNER_TRYING) {
         step_later(p, PLANNER_TRYING, 0);
@@ -350,6 +365,8 @@ static struct plan_service_env env_of(struct planner *p, const struct proposed_s
         .setup = setup_of(p, x),
         .is_prepared = setups_is_prepared(&set->setups, x->s),
         .step = service_is_tested_in_applies(x->s) ? &r->step : NULL,
+        .step_base = &r->step_base,
+        .other_checks = r->needs_other_checks ? &r->other_checks : NULL,
         .only_adds_to_step = r->is_gathering,
         .list_ignored = list_ignored,
         .done = on_tried,
@@ -427,6 +444,76 @@ static bool try_next(struct planner *p, const char *host)
     return false;
 }
 
+/* ---- the remaining checks ---- */
+
+static void on_other_line(void *data, const struct service *s, const struct plan_line *line)
+{
+    take_line(data, s, *line, (struct bytes){0});
+}
+
+static void on_other_checks(void *data)
+{
+    struct planner *p = data;
+
+    p->checking = NULL;
+    if (p->round.state == PLANNER_TRYING) {
+        step_later(p, PLANNER_TRYING, 0);
+    }
+    unref(p);
+}
+
+static void list_other_checks(struct planner *p)
+{
+    const struct proposal *x = p->round.proposal;
+    const struct service_set *set = p->env.set;
+    struct other_checks_list *list = &p->round.other_checks;
+    _cleanup_str_list_ struct str_list listed = {0};
+
+    for (const struct proposed_service *y = x->services; y < x->services + x->n; y++) {
+        const struct service_entry *e = service_set_find(set, y->s->name);
+        const bool is_off = y->is_retired || e == NULL || runner_is_stored_off(e->runner);
+
+        other_checks_list_add(list, y->s, is_off, set->runners.dir);
+        LIST_ADD(listed.items, listed.n) = xstrdup(y->s->name);
+    }
+    for (size_t i = 0; i < x->n_leaving; i++) {
+        str_list_put(&listed, x->leaving[i]);
+    }
+    service_set_for_each (e, set) {
+        const struct service *s = e->feed->s;
+
+        if (!e->is_leaving && !e->is_retiring && !str_list_has(&listed, s->name)) {
+            other_checks_list_add(list, s, runner_is_stored_off(e->runner), set->runners.dir);
+        }
+    }
+}
+
+/* Returns false if there are none. Nothing stops a rollback, and a due setup may bring what the new
+ * files need. */
+static bool start_other_checks(struct planner *p)
+{
+    struct round *r = &p->round;
+    const struct other_checks_env env = {.command = p->env.set->runners.command,
+        .paths = r->proposal->paths,
+        .only_warns = r->question.is_revert || r->has_due_setup,
+        .on_line = on_other_line,
+        .done = on_other_checks,
+        .data = p};
+
+    if (!r->needs_other_checks || r->other_checks.n_noted == 0) {
+        return false;
+    }
+    r->needs_other_checks = false;
+    list_other_checks(p);
+    if (r->other_checks.n_checks == 0) {
+        return false;
+    }
+    trial_base_close(&r->step_base.trial);
+    p->n_refs++;
+    p->checking = other_checks_start(&env, &r->other_checks);
+    return true;
+}
+
 /* Returns false if no service is left. */
 static bool go_on_trying(struct planner *p, const char *host)
 {
@@ -435,12 +522,13 @@ static bool go_on_trying(struct planner *p, const char *host)
     if (r->n_tried == 0) {
         r->has_due_setup = !is_restart(&r->question) && has_due_setup(p);
         r->is_gathering = needs_gathering(p);
+        r->needs_other_checks = !r->question.is_unchecked && !is_restart(&r->question);
     }
     if (try_next(p, host)) {
         return true;
     }
     if (!r->is_gathering) {
-        return false;
+        return start_other_checks(p);
     }
     r->is_gathering = false;
     r->n_tried = 0;
@@ -612,16 +700,21 @@ static void read_proposal(struct planner *p)
         .handler = {is_asked, add_line, on_read, p}});
 }
 
+static bool is_trying(const struct planner *p)
+{
+    return p->trying != NULL || p->checking != NULL;
+}
+
 static void step_trying(struct planner *p, const char *host)
 {
     enum health_state health;
 
     /* A step of the tests looks at all services, which is too dear after each tried service. */
-    if (p->trying == NULL && go_on_trying(p, host)) {
+    if (!is_trying(p) && go_on_trying(p, host)) {
         return;
     }
     health = host_tests_step(p->round.tests);
-    if (p->trying != NULL) {
+    if (is_trying(p)) {
         return;
     }
     /* "working" must not overtake the answer. */

@@ -44,17 +44,15 @@ struct bytes marks_known(const struct marks *m)
     return bytes_str(m != NULL && m->text != NULL ? m->text : "");
 }
 
-static void keep(struct marks *m, const json_t *kv)
+void marks_set(struct marks *m, const char *text)
 {
     _cleanup_err_ struct err e = {0};
-    _cleanup_strbuf_ struct strbuf text = {0};
 
-    (void)v3_append_bytes(kv, "value", &text);
-    if (bytes_eq(strbuf_bytes(&text), marks_known(m))) {
+    if (m == NULL || bytes_is(marks_known(m), text)) {
         return;
     }
     free(m->text);
-    m->text = strbuf_take_cstr(&text);
+    m->text = xstrdup(text);
     if (file_save(m->state_dir, MARKS_FILE, marks_known(m), &e) < 0) {
         log_warn("cannot keep the marks of secrets for a start without the store: %s", e.text);
     }
@@ -65,9 +63,12 @@ static void read_next(struct marks *m);
 static void on_reply(void *data, const struct v3_reply *reply)
 {
     struct marks *m = data;
+    _cleanup_strbuf_ struct strbuf text = {0};
 
     if (reply->outcome == V3_OK) {
-        keep(m, json_array_get(json_object_get(reply->body, "kvs"), 0));
+        (void)v3_append_bytes(
+            json_array_get(json_object_get(reply->body, "kvs"), 0), "value", &text);
+        marks_set(m, strbuf_cstr(&text));
     }
     while (!list_empty(&m->served)) {
         struct marks_waiter *w = list_entry(m->served.next, struct marks_waiter, link);

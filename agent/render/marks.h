@@ -20,6 +20,8 @@ struct marks *marks_new(struct v3_client *client, const char *state_dir);
 struct marks *marks_free(struct marks *m);
 /* The last known marks, valid until the loop runs. None for NULL. */
 struct bytes marks_known(const struct marks *m);
+/* Takes the marks that an apply has read. m may be NULL. */
+void marks_set(struct marks *m, const char *text);
 /* Calls done, later, when the marks are at least as new as this call. */
 void marks_refresh(struct marks *m, struct marks_waiter *w, void (*done)(struct marks_waiter *w));
 /* Also accepts a waiter that does not wait. */

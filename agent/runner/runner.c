@@ -31,6 +31,7 @@ static void on_closed(uv_handle_t *timer)
     err_clear(&r->job.error);
     finding_clear(&r->config_error);
     finding_clear(&r->no_trial);
+    free(r->guards.lost_edit);
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         (void)service_free(all[i]);
     }

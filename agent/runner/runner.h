@@ -52,7 +52,8 @@ struct runner_env {
     /* Returns whether other services have yet to find out which of their files the version changes.
      * The checks then wait for runner_check_step. */
     bool (*others_stage)(void *data);
-    void (*list_step)(void *data, struct step_files *ret); /* calls runner_add_to_step for others */
+    /* Returns the files of runner_add_to_step for all services; NULL unless another one has any. */
+    const struct trial_base *(*find_base)(void *data);
     /* Returns the finding to report while the service waits for a version that this host has
      * missed, or NULL. */
     const struct finding *(*awaits_version)(void *data);
@@ -123,6 +124,8 @@ void runner_skip_journal(struct runner *r, uint64_t since_ms);
 bool runner_is_staging(const struct runner *r);
 /* Adds the files of a version that wait for the swap. They are valid until the loop runs. */
 void runner_add_to_step(const struct runner *r, struct step_files *step);
+/* Returns a number that changes with these files; 0 without any. */
+uint64_t runner_step_id(const struct runner *r);
 /* Starts the waiting checks, once all services have found their changed files. */
 void runner_check_step(struct runner *r);
 

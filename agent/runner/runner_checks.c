@@ -7,6 +7,7 @@
 #include "change_swap.h"
 #include "log.h"
 #include "runner_impl.h"
+#include "splitmix.h"
 
 static struct cycle_event checks_event(struct runner *r, bool has_passed)
 {
@@ -110,39 +111,50 @@ bool runner_is_staging(const struct runner *r)
     return r->cycle.state <= CYCLE_STAGING;
 }
 
-void runner_add_to_step(const struct runner *r, struct step_files *step)
+static bool is_in_step(const struct runner *r)
 {
     const struct cycle *c = &r->cycle;
 
-    if (r->terms.is_new_version && c->state == CYCLE_ATTEMPTING &&
-        c->attempt.state <= ATTEMPT_READY) {
+    return r->terms.is_new_version && c->state == CYCLE_ATTEMPTING &&
+        c->attempt.state <= ATTEMPT_READY;
+}
+
+uint64_t runner_step_id(const struct runner *r)
+{
+    const struct change *c = &r->job.change;
+
+    if (!is_in_step(r) || c->n_changed == 0) {
+        return 0;
+    }
+    /* A failed check drops edits by hand, and so changes the files. */
+    return splitmix_mix(c->digest + r->checks.n_tries_without_edits);
+}
+
+void runner_add_to_step(const struct runner *r, struct step_files *step)
+{
+    if (is_in_step(r)) {
         step_files_add(step, &r->job.change);
     }
 }
 
-static void list_step(struct check_run *run, struct step_files *ret)
+static const struct trial_base *find_base(struct check_run *run)
 {
     struct runner *r = container_of(run, struct runner, checks);
 
-    if (r->terms.is_new_version) {
-        r->env->list_step(r->data, ret);
-    }
+    return r->terms.is_new_version ? r->env->find_base(r->data) : NULL;
 }
 
 /* Returns where the checks run. If a version changes only the check, the check runs on the live
  * files. It needs a trial only if other services of the version change files. */
 static enum check_place place_of_checks(struct runner *r)
 {
-    _cleanup_(step_files_deinit) struct step_files others = {0};
-
     if (r->cycle.attempt.files != FILES_PRESENT) {
         return CHECK_LIVE;
     }
     if (r->cycle.attempt.staged.as != STAGED_SAME) {
         return CHECK_IN_TRIAL;
     }
-    list_step(&r->checks, &others);
-    return others.n > 0 ? CHECK_IN_TRIAL : CHECK_LIVE;
+    return find_base(&r->checks) != NULL ? CHECK_IN_TRIAL : CHECK_LIVE;
 }
 
 bool runner_check(struct runner *r, struct cycle_event *ret)
@@ -175,7 +187,7 @@ void runner_init_checks(struct runner *r)
     const struct runner_env *env = r->env;
 
     r->checks = (struct check_run){env->command, &r->job.change, &r->renderer.files,
-        .done = on_checks, .list_step = list_step};
+        .done = on_checks, .find_base = find_base};
     r->sieve = (struct instance_sieve){.checks.command = env->command,
         .renderer = &r->renderer,
         .dir = env->dir,

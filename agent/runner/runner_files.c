@@ -63,7 +63,8 @@ static void add_stored(struct runner *r, const struct cycle_action *a, struct ch
     }
 }
 
-/* A tryout may have a version that is only proposed, and the stored site then says nothing of it. */
+/* A tryout may have a version that is only proposed, and the stored site then says nothing of it.
+ */
 static void add_origin(const struct runner *r, struct change *c)
 {
     const struct host_site *site = site_follower_site(r->env->feeds->site);
@@ -133,7 +134,8 @@ struct hazards runner_exposures(const struct runner *r)
     return r->guards.exposed.files;
 }
 
-/* Live keys pass while the other keys wait for their turn, and must not change the pace of these. */
+/* Live keys pass while the other keys wait for their turn, and must not change the pace of these.
+ */
 static void note_stale_units(struct runner *r)
 {
     if (r->job.change.is_live) {
@@ -189,8 +191,9 @@ static void log_files(const struct runner *r, bool has_swapped)
                 f->kind == CHANGE_REMOVE ? "removed" : "wrote", f->dest, r->s->name, c->revision);
         }
         if (has_swapped && f->kind != CHANGE_NONE && f->secrets.access == ACCESS_CLOSED) {
-            log_warn("a file has got a secret, so other users can no longer read it. If its program "
-                     "needs to, give the section an owner or a mode file=%s service=%s",
+            log_warn(
+                "a file has got a secret, so other users can no longer read it. If its program "
+                "needs to, give the section an owner or a mode file=%s service=%s",
                 f->dest, r->s->name);
         }
         if (f->notes.kept_as != NULL) {
@@ -198,6 +201,31 @@ static void log_files(const struct runner *r, bool has_swapped)
                      "copy=%s/replaced/%s service=%s",
                 f->dest, r->env->dir->path, f->notes.kept_as, r->s->name);
         }
+    }
+}
+
+/* An apply stops for an edit by hand. A put must pass, since it may renew a certificate, so the
+ * command that waits for it names the edit. */
+static void note_lost_edits(struct runner *r)
+{
+    const struct change *c = &r->job.change;
+    struct strbuf text = {};
+    size_t n = 0;
+
+    for (const struct change_file *f = c->files; f < c->files + c->n; f++) {
+        if (f->is_edited && f->notes.kept_as != NULL && n++ == 0) {
+            strbuf_printf(&text,
+                "has overwritten an edit by hand in %s; its copy is %s/replaced/%s", f->dest,
+                c->dir->path, f->notes.kept_as);
+        }
+    }
+    if (n > 1) {
+        strbuf_printf(&text, ". The agent's log names %zu more", n - 1);
+    }
+    if (n > 0) {
+        free(r->guards.lost_edit);
+        r->guards.lost_edit = strbuf_take_cstr(&text);
+        r->guards.lost_edit_revision = c->revision;
     }
 }
 
@@ -238,6 +266,9 @@ static void on_job(struct file_job *job)
         return;
     }
     log_files(r, has_swapped);
+    if (!runner_has_terms(r)) {
+        note_lost_edits(r);
+    }
     if ((job->work == WORK_ACCEPT && job->rc >= 0) ||
         (is_stage && (job->staged.as == STAGED_SAME || job->staged.as == STAGED_ACCEPTED))) {
         accept_instances(r);

@@ -126,6 +126,8 @@ struct runner_exposed {
 };
 
 struct runner_guards {
+    char *lost_edit; /* owned; as in struct service_line, as is the next */
+    int64_t lost_edit_revision;
     struct shrink_guard shrink;
     struct runner_exposed exposed;
 };

@@ -89,6 +89,8 @@ struct service_line runner_status(const struct runner *r)
         .is_redefined = status->is_redefined,
         .is_stale = r->values.is_stale && f->state != SERVICE_DENIED,
         .updates = r->updates.counts,
+        .lost_edit = r->guards.lost_edit,
+        .lost_edit_revision = r->guards.lost_edit_revision,
         .why_reloaded = r->updates.why_reloaded,
         .since_ms = (int64_t)r->times.since_ms,
         .success_ms = (int64_t)r->times.success_ms,

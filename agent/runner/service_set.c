@@ -271,15 +271,33 @@ static bool others_stage(void *data)
     return false;
 }
 
-static void list_step(void *data, struct step_files *ret)
+static uint64_t step_id(const struct service_set *set)
+{
+    uint64_t id = 0;
+
+    service_set_for_each_with_guests (e, set) {
+        id += runner_step_id(e->runner);
+    }
+    return id;
+}
+
+static const struct trial_base *find_base(void *data)
 {
     const struct service_entry *own = data;
+    struct step_base *base = &own->set->step_base;
+    const uint64_t id = step_id(own->set);
+    _cleanup_(step_files_deinit) struct step_files step = {0};
 
-    service_set_for_each_with_guests (e, own->set) {
-        if (e != own) {
-            runner_add_to_step(e->runner, ret);
-        }
+    if (id == runner_step_id(own->runner)) {
+        return NULL;
     }
+    if (!step_base_is_current(base, id)) {
+        service_set_for_each_with_guests (e, own->set) {
+            runner_add_to_step(e->runner, &step);
+        }
+        step_base_renew(base, &step, id);
+    }
+    return &base->trial;
 }
 
 static void on_step(void *data, bool has_written)
@@ -289,6 +307,9 @@ static void on_step(void *data, bool has_written)
     if (runner_cycle(own->runner)->state == CYCLE_STAGING) {
         /* Renew the mask for jobs before any file has the new secrets. */
         job_mask_wake(&own->set->job_mask);
+    }
+    if (own->set->step_base.trial.is_open && step_id(own->set) == 0) {
+        trial_base_close(&own->set->step_base.trial);
     }
     if (own->feed->is_in_tryout && !others_stage(data)) {
         service_set_for_each_with_guests (e, own->set) {
@@ -732,7 +753,7 @@ void service_set_init(struct service_set *set)
     env->command.mask_data = set;
     env->others_write = others_write;
     env->others_stage = others_stage;
-    env->list_step = list_step;
+    env->find_base = find_base;
     env->awaits_version = awaits_version;
     env->wanted_paths = wanted_paths;
     env->announced = announced;

@@ -75,6 +75,7 @@ struct service_set {
     bool has_overdue_turn; /* agent/turn sets it; see participant_is_overdue */
     struct setups setups;
     struct job_mask job_mask;
+    struct step_base step_base;  /* open while the checks of a turn run */
     struct crash_watch *crashes; /* or NULL */
     struct drift *drift;
     enum stop stop;

@@ -144,6 +144,10 @@ static void install(struct tryout_service *x, const struct host_call *call)
     const struct service *previous = previous_of(x);
     struct runner_terms terms = terms_of_version(x);
 
+    /* The version may have the first secrets of this host, and their files must be private. */
+    if (call->marks != NULL && call->marks[0] != '\0') {
+        marks_set(x->entry->set->runners.marks, call->marks);
+    }
     terms.is_new_version = true;
     terms.repairs = call->repairs;
     terms.version = (struct version_place){call->plan, call->reverts_to, call->reverts_until};

@@ -303,6 +303,18 @@ static void show_failed_checks(struct apply *a)
     }
 }
 
+static void show_warnings_of_checks(struct apply *a)
+{
+    json_auto_t *rows = failed_checks_list_warned(&a->answers);
+    _cleanup_strbuf_ struct strbuf warnings = {0};
+
+    if (json_array_size(rows) > 0) {
+        failed_checks_fetch(a->cli->rpc, &a->store.fleet, rows);
+        failed_checks_as_warnings(rows, &warnings);
+        apply_warn(a, strbuf_bytes(&warnings));
+    }
+}
+
 bool apply_judge_plan(struct apply *a, const struct strbuf *diffs)
 {
     const bool has_passed = apply_weigh_answers(a);
@@ -314,6 +326,8 @@ bool apply_judge_plan(struct apply *a, const struct strbuf *diffs)
     }
     if (!has_passed) {
         show_failed_checks(a);
+    } else {
+        show_warnings_of_checks(a);
     }
     return has_passed;
 }

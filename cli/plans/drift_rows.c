@@ -42,7 +42,11 @@ void drift_rows_add(struct drift_rows *all, const char *host, const struct plan_
             name_map_add(&all->extra, path, host);
             continue;
         }
-        strbuf_printf(&row, "%-8s %s", drift_kind_names[d->kind], path);
+        if (texts_have(line->deleted, d->path)) {
+            strbuf_printf(&row, "%-8s %s  (%s)", "remove", path, drift_kind_names[d->kind]);
+        } else {
+            strbuf_printf(&row, "%-8s %s", drift_kind_names[d->kind], path);
+        }
         if (d->n_added > 0 || d->n_removed > 0) {
             strbuf_printf(&row, "  +%" PRId64 " -%" PRId64, d->n_added, d->n_removed);
         }

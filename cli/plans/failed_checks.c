@@ -11,7 +11,7 @@
 
 enum { ROWS_MAX = 20, LINES_MAX = 30 };
 
-json_t *failed_checks_list(const struct plan_answers *answers)
+static json_t *list_outputs(const struct plan_answers *answers, bool only_agreeing)
 {
     json_t *rows = json_array();
 
@@ -20,6 +20,9 @@ json_t *failed_checks_list(const struct plan_answers *answers)
             const struct plan_line *line = &h->answer.lines[i];
             const char *path = line->reason.output_path;
 
+            if (only_agreeing && !plan_result_agrees(line->result)) {
+                continue;
+            }
             if (path != NULL && path[0] != '\0') {
                 json_array_append_new(
                     rows, json_pack("{s:s, s:s}", "host", h->name, "service", line->service));
@@ -27,6 +30,16 @@ json_t *failed_checks_list(const struct plan_answers *answers)
         }
     }
     return rows;
+}
+
+json_t *failed_checks_list(const struct plan_answers *answers)
+{
+    return list_outputs(answers, false);
+}
+
+json_t *failed_checks_list_warned(const struct plan_answers *answers)
+{
+    return list_outputs(answers, true);
 }
 
 void failed_checks_fetch(struct rpc *rpc, const struct fleet *fleet, json_t *rows)
@@ -99,6 +112,44 @@ static void print_with_title(const json_t *rows, const char *title)
 void failed_checks_print(const json_t *rows)
 {
     print_with_title(rows, "");
+}
+
+static void append_warnings(const json_t *row, const struct str_list *hosts, struct strbuf *out)
+{
+    _cleanup_free_ char *names = names_shorten(hosts->items, hosts->n);
+    _cleanup_free_ char *service = text_escaped(bytes_str(v3_text(row, "service")));
+    struct bytes rest = bytes_str(v3_text(row, "output"));
+
+    if (rest.len == 0) {
+        strbuf_printf(out,
+            "the check of %s has new warnings; decree why --plan HOST %s shows them (on %s)\n",
+            service, service, names);
+    }
+    for (int n = 0; n < LINES_MAX && rest.len > 0; n++) {
+        const struct bytes line = bytes_cut(&rest, '\n');
+
+        strbuf_printf(out, "the check of %s says: %.*s (on %s)\n", service, (int)line.len,
+            (const char *)line.data, names);
+    }
+}
+
+void failed_checks_as_warnings(const json_t *rows, struct strbuf *out)
+{
+    _cleanup_name_map_ struct name_map hosts = {0};
+
+    v3_for_each (row, rows) {
+        _cleanup_free_ char *id = likeness_of(row);
+
+        name_map_add(&hosts, id, v3_text(row, "host"));
+    }
+    v3_for_each (row, rows) {
+        _cleanup_free_ char *id = likeness_of(row);
+        const struct str_list *alike = name_map_find(&hosts, id);
+
+        if (strcmp(alike->items[0], v3_text(row, "host")) == 0) {
+            append_warnings(row, alike, out);
+        }
+    }
 }
 
 /* ---- the last dry run ---- */

@@ -7,11 +7,15 @@
 
 /* A row for each check with an output; the caller's. */
 json_t *failed_checks_list(const struct plan_answers *answers);
+/* The same for the checks that stop nothing, but have new warnings. */
+json_t *failed_checks_list_warned(const struct plan_answers *answers);
 /* After the plan has ended: asks the hosts, and adds the outputs to the rows. A failure is silent,
  * since the plan's table has a command to repeat the question. */
 void failed_checks_fetch(struct rpc *rpc, const struct fleet *fleet, json_t *rows);
 /* Prints equal outputs once. */
 void failed_checks_print(const json_t *rows);
+/* Appends a line for each line of the outputs, with its service and its hosts. */
+void failed_checks_as_warnings(const json_t *rows, struct strbuf *out);
 
 /* A dry run has no entry in the log of the site, so this notes its rows for `decree why`. Call it
  * before they have outputs. */

@@ -60,6 +60,9 @@ static char *describe_answer(const struct plan_host *h)
         for (size_t i = 0; i < l->files.n; i++) {
             strbuf_printf(&id, "%s\n", l->files.items[i]);
         }
+        for (size_t i = 0; i < l->deleted.n; i++) {
+            strbuf_printf(&id, "-%s\n", l->deleted.items[i]);
+        }
         for (size_t i = 0; i < l->n_drift; i++) {
             strbuf_printf(&id, "%s\n", l->drift[i].kind != DRIFT_EXTRA ? l->drift[i].path : "");
         }
@@ -156,8 +159,8 @@ static void append_lines(struct view *v, const struct kind *k, const char *dest,
 }
 
 /* Adds the file's changed lines to the counts in `found`. */
-static void add_file(
-    struct view *v, const struct kind *k, const char *dest, struct line_counts *found)
+static void add_file(struct view *v, const struct kind *k, const char *dest, bool is_deleted,
+    struct line_counts *found)
 {
     _cleanup_(file_preview_deinit) struct file_preview file = {.action = "change"};
     _cleanup_strbuf_ struct strbuf row = {0};
@@ -165,7 +168,7 @@ static void add_file(
     if (k->n_samples > 0) {
         file = host_preview_file(k->samples[0], dest);
     }
-    strbuf_printf(&row, "%-8s ", file.action);
+    strbuf_printf(&row, "%-8s ", is_deleted ? "remove" : file.action);
     text_escape(&row, bytes_str(dest));
     strbuf_append_bytes(&row, strbuf_bytes(&file.remark));
     if (!is_shared(k, dest)) {
@@ -189,16 +192,38 @@ static bool has_drift(const struct plan_line *line, const char *dest)
     return false;
 }
 
+/* The list of changed files is short, but each deletion gets a row. Returns the number of these
+ * further rows. */
+static int64_t add_deletions(struct view *v, const struct kind *k, const struct plan_line *line)
+{
+    int64_t n = 0;
+
+    for (size_t i = 0; i < line->deleted.n; i++) {
+        const char *dest = line->deleted.items[i];
+        _cleanup_free_ char *path = text_escaped(bytes_str(dest));
+        _cleanup_free_ char *row = xasprintf("%-8s %s", "remove", path);
+
+        if (texts_have(line->files, dest)) {
+            continue;
+        }
+        if (!has_drift(line, dest)) {
+            add_row(v, k, row);
+        }
+        n++;
+    }
+    return n;
+}
+
 /* The host may count more lines: the command cannot render the catalog's lines, for example. */
 static void add_rest(
     struct view *v, const struct kind *k, const struct plan_line *line, struct line_counts found)
 {
     _cleanup_free_ char *command = diff_command(v, k), *row = NULL;
     const bool lacks_lines = line->n_added > found.n_added || line->n_removed > found.n_removed;
+    const int64_t n_named = (int64_t)line->files.n + add_deletions(v, k, line);
 
-    if (line->n_files > (int64_t)line->files.n) {
-        row = xasprintf(
-            "and %" PRId64 " more files; see %s", line->n_files - (int64_t)line->files.n, command);
+    if (line->n_files > n_named) {
+        row = xasprintf("and %" PRId64 " more files; see %s", line->n_files - n_named, command);
     } else if (lacks_lines && !found.is_partial && v->given->shows_lines) {
         row = xasprintf("    %s in all: +%" PRId64 " -%" PRId64 " lines; see %s", line->service,
             line->n_added, line->n_removed, command);
@@ -230,7 +255,8 @@ static void add_service(struct view *v, const struct kind *k, const struct plan_
         if (has_drift(line, line->files.items[i])) {
             found.is_partial = true;
         } else {
-            add_file(v, k, line->files.items[i], &found);
+            add_file(v, k, line->files.items[i], texts_have(line->deleted, line->files.items[i]),
+                &found);
         }
     }
     add_rest(v, k, line, found);

@@ -47,9 +47,8 @@ static struct access_facts facts_of(const struct scenario *s)
 {
     const bool exists = s->present != NO_FILE;
 
-    return (struct access_facts){
-        .asked = {s->named != NO_MODE ? s->named : s->restored,
-            s->named_owner != 0 ? s->named_owner : (uid_t)-1, (gid_t)-1},
+    return (struct access_facts){.asked = {s->named != NO_MODE ? s->named : s->restored,
+                                     s->named_owner != 0 ? s->named_owner : (uid_t)-1, (gid_t)-1},
         .names_mode = s->named != NO_MODE,
         .now = {exists, exists, exists, .st.st_mode = S_IFREG | s->present},
         .reads_secret = s->secret != NO_SECRET && s->secret != FIRST_KEY,

@@ -1,0 +1,100 @@
+"""A plan that changes any file of a host runs all its checks, and shows their new warnings."""
+
+import pathlib
+import unittest
+
+from cluster import until
+from hazards import PASSWORD, secrets, service
+from site_lab import LIMIT_S, REFUSED, SiteLab
+
+
+class AllChecks(unittest.TestCase):
+    def setUp(self):
+        self.lab = lab = self.enterContext(SiteLab())
+        self.host, = lab.join("a")
+        self.cert = pathlib.Path(self.host.dir, "cert")
+        lab.write({"values.yaml": "web/a: one\ntls/cert: good\n", **service(lab, "cert", '{{value "/tls/cert"}}\n')})
+
+    def checked(self, check, name="proxy", template="proxy\n"):
+        files = service(self.lab, name, template)
+        conf = f"web/conf.d/{name}.conf"
+        return {**files, conf: files[conf].replace("reload", f"shell = yes\ncheck = {check}\nreload")}
+
+    def expect_stops(self, reader):
+        """A bad certificate stops an apply and the plan of a put, and so does its removal."""
+        lab = self.lab
+        lab.write({"values.yaml": "web/a: one\ntls/cert: wrong\n"})
+        self.assertIn(f"the check of {reader} passes with the present files", lab.apply(code=REFUSED))
+        self.assertIn(f"the check of {reader}", lab.run("plan", "put", "/tls/cert", "wrong", code=1))
+        lab.write({"values.yaml": "web/a: one\n", "web/conf.d/cert.conf": None, "web/templates/cert": None})
+        self.assertIn(f"the check of {reader}", lab.apply("--prune", code=REFUSED))
+        self.assertEqual(self.cert.read_text(encoding="utf-8"), "good\n")
+
+    def test_the_check_of_an_unchanged_service_sees_the_change(self):
+        self.lab.write(self.checked(f"grep good {self.cert}"))
+        self.lab.apply()
+        self.expect_stops("proxy")
+        self.lab.write({"web/conf.d/proxy.conf": None, "web/templates/proxy": None})
+        self.lab.apply("--prune")
+        self.assertFalse(self.cert.exists())
+
+    def test_so_does_the_check_of_an_unchanged_file(self):
+        self.lab.write({"web/templates/proxy": "good\n", "web/conf.d/proxy.conf": (
+            f"[template]\nsrc = proxy\ndest = {self.host.dir}/proxy\ncheck = cmp {{{{.src}}}} {self.cert}\n")})
+        self.lab.apply()
+        self.expect_stops("proxy")
+
+    def test_so_does_the_check_of_a_local_service(self):
+        self.lab.apply()
+        pathlib.Path(self.host.dir, "templates/own").write_text("own\n", encoding="utf-8")
+        pathlib.Path(self.host.dir, "conf.d").mkdir()
+        pathlib.Path(self.host.dir, "conf.d/own.conf").write_text(
+            f"[service]\ncheck = grep good {self.cert}\n[file f]\nsrc = own\ndest = {self.host.dir}/own\n", encoding="utf-8")
+        self.host.stop()
+        self.host.start("--services-from-store")
+        until(LIMIT_S, "the host is ok", lambda: "3 of 3 ok" in self.lab.store.attempt("hosts").stdout, 0.1)
+        self.expect_stops("own")
+
+    def test_a_check_that_fails_already_stops_nothing(self):
+        lab = self.lab
+        lab.write(self.checked(f"grep good {self.cert} && test ! -e {self.host.dir}/typo"))
+        lab.apply()
+        pathlib.Path(self.host.dir, "typo").touch()
+        lab.write({"values.yaml": "web/a: one\ntls/cert: renewed\n"})
+        self.assertNotIn("proxy", lab.apply())
+        self.assertEqual(self.cert.read_text(encoding="utf-8"), "renewed\n")
+
+    def test_a_rollback_only_warns(self):
+        lab = self.lab
+        lab.write(self.checked(f"test ! -e {self.host.dir}/strict || grep better {self.cert}"))
+        lab.apply()
+        lab.write({"values.yaml": "web/a: one\ntls/cert: better\n"})
+        lab.apply()
+        pathlib.Path(self.host.dir, "strict").touch()
+        self.assertIn("warning: the check of proxy passes with the present files", lab.run("rollback", "--yes"))
+        self.assertEqual(self.cert.read_text(encoding="utf-8"), "good\n")
+
+    def test_each_check_sees_the_many_files_of_a_step(self):
+        lab, tree = self.lab, f"{self.host.dir}/tree"
+        for version in "one", "two":
+            lab.write({"web/conf.d/tree.conf": f"[tree t]\nsrc = tree\ndest = {tree}\n",
+                       **{f"web/files/tree/{name}": version + "\n" for name in (*"abcdef", "below/g")}})
+            for name in "first", "second", "third":
+                lab.write(self.checked(f"test $(grep -rlf {self.host.dir}/{name} {tree} | wc -l) = 7", name, version + "\n"))
+            self.assertNotIn("reads none", lab.apply())
+
+    def test_only_new_warnings_are_shown_and_without_secrets(self):
+        lab = self.lab
+        lab.write({"site.conf": "secret = /db/\n", **self.checked(f"sed s/^/$$:/ {self.host.dir}/proxy {self.cert}", template="warning: old\n")})
+        self.assertIn("warning: old (on a)", lab.apply())
+        lab.write({"web/templates/proxy": 'fine\nwarning: old\nwarning: weak {{value "/db/password"}}\n'})
+        lab.make_private("proxy")
+        warnings = lab.report(*secrets(lab, f"db/password: {PASSWORD}\n"))["warnings"]
+        self.assertEqual(len(warnings), 1, warnings)
+        self.assertRegex(warnings[0], "the check of proxy says: .*weak")
+        self.assertNotIn(PASSWORD, warnings[0])
+        self.assertIn("deprecated cipher", lab.run("plan", "put", "/tls/cert", "deprecated cipher").split("says")[1])
+
+
+if __name__ == "__main__":
+    unittest.main()
