@@ -39,3 +39,12 @@ def commit(directory, files):
     write_files(pathlib.Path(directory), files)
     git(directory, "add", "-A")
     git(directory, "commit", "-m", "a change")
+
+
+def commit_rewritten(site):
+    """Commits a site whose directory is made anew for each version. All its users have then seen each other's work."""
+    if not pathlib.Path(f"{site}.git").exists():
+        git(site, "init", f"--separate-git-dir={site}.git")
+    write_files(site, {".git": f"gitdir: {site}.git\n"})
+    git(site, "add", "-A")
+    git(site, "commit", "--allow-empty", "-m", "a change")

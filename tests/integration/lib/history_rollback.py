@@ -10,6 +10,7 @@ import shutil
 import subprocess
 
 from cluster import decree, environment
+from hazards import commit_rewritten
 from history_etcd import EtcdHost
 from history_host import COMMANDS, Host
 from history_oracle import ORIGINALS
@@ -131,6 +132,7 @@ class RollbackRun:
         self.lab.write({"site.conf": f"secret = {PASSWORD}\nremove_files = no\n" + (f"clusters = {self.lab.cluster}\n" if self.is_signed else "")})
         if self.is_signed:
             self.lab.set_signers(*TEAM)
+        commit_rewritten(self.lab.site)
         self.must(0, who, "apply", str(self.lab.site), "--yes", "--prune", "--secrets", f"{self.lab.folder}/secrets.yaml",
                   *["--overwrite"] * overwrites)
         live = dict(self.live)

@@ -8,6 +8,7 @@ import shlex
 import subprocess
 
 from cluster import decree, environment
+from hazards import commit_rewritten
 from history_run import expect
 from history_signed import pinned_signers
 from history_site import need
@@ -35,6 +36,8 @@ class SignedTeamRun(TeamRun):
 
     def run(self, who, *words, **more):
         """Follows the advice for the version of a former signer."""
+        if words[0] == "apply":
+            commit_rewritten(self.lab.site)
         done = decree(*words, *self.link.flags * (who == "ci"), stderr=subprocess.STDOUT, env=self.variables(who), **more)
         if refused := re.search(r"decree: the site is signed, and no present signer has signed version (\d+)", done.stdout):
             number = int(refused[1])

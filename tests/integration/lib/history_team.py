@@ -12,6 +12,7 @@ import shutil
 import subprocess
 
 from cluster import decree, end_process, environment, free_ports, until
+from hazards import commit_rewritten
 from history_host import NGINX, Host
 from history_run import Run, expect
 from history_site import need
@@ -70,6 +71,8 @@ class TeamRun:
         until(LIMIT_S, "the applications run", (top / "http").exists)
 
     def run(self, who, *words, **more):
+        if words[0] == "apply":
+            commit_rewritten(self.lab.site)
         if who == "root":
             done = self.lab.store.attempt(*words, stderr=subprocess.STDOUT, **more)
         else:

@@ -53,7 +53,7 @@ class RoundTrips(apply_bakes_lab.BakeCase):
         self.begin(*"abc")
         self.link = self.enterContext(contextlib.closing(FlakyLink(self.lab.store.client_port)))
         self.afar = ["--endpoints", self.link.url, *self.lab.login("deployer", "_deploy")]
-        self.lab.apply(*self.afar)  # so this user has seen the site
+        self.lab.apply("--base=1", *self.afar)  # from now on, this user has seen the site
 
     def expect_at_most(self, n, *words, connections=1):
         before = len(self.link.sockets)

@@ -128,7 +128,7 @@ class Hosts(unittest.TestCase):
             for flag in ("--dry-run", "--no-plan"):
                 lab.apply(flag, user=user, code=4)
         self.assertEqual(list(pathlib.Path(lab.folder).glob("ran-*")), [])
-        lab.apply(user=deployer)
+        lab.apply("--base=1", user=deployer)
         self.assertEqual(lab.files(), ["v2", ""])
         self.assertEqual([f.name for f in pathlib.Path(lab.folder).glob("ran-*")], ["ran-a"])
         lab.write({"web/conf.d/app.conf": lab.service("app", "/web, /db"), "new/values.yaml": "a: b"})

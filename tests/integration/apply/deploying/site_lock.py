@@ -6,6 +6,7 @@ import pty
 import shutil
 import subprocess
 import unittest
+from unittest import mock
 
 from cluster import end_process, program, until
 from site_folder import write_files
@@ -14,6 +15,7 @@ from site_lab import LIMIT_S, SiteLab
 
 class SiteLock(unittest.TestCase):
     def setUp(self):
+        self.enterContext(mock.patch.dict(os.environ, CI="true"))  # each command comes from a new directory, as jobs do
         self.lab = self.enterContext(SiteLab())
         self.lab.join("web1", "web2", "web3")
         self.lab.apply()

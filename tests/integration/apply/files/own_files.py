@@ -55,6 +55,7 @@ class OnHosts(unittest.TestCase):
         self.assertEqual(self.files(), first)
         self.assertIn("web/hosts/b/app/main", lab.run("why", f"b:{self.tops[1]}/main:1"))
         lab.run("site", "export", f"{lab.folder}/out")
+        pathlib.Path(lab.folder, "out/.decree-base").unlink()
         self.assertEqual(contents(pathlib.Path(lab.folder, "out")), contents(lab.site))
 
         self.reloads()

@@ -67,7 +67,7 @@ class Answers(BakeCase):
         for words in ("init", "-q"), ("add", "."), ("-c", "user.name=x", "-c", "user.email=x@y", "commit", "-qm", "x"):
             subprocess.run(["git", "-C", lab.site, *words], check=True)
         commit = subprocess.check_output(["git", "-C", lab.site, "rev-parse", "HEAD"], text=True).strip()
-        lab.apply("-m", "a risk", user=ci, code=REFUSED)
+        lab.apply("-m", "a risk", "--base=1", user=ci, code=REFUSED)
         lab.write({"values.yaml": "web/a: bad"})
         lab.apply("--dry-run", code=REFUSED)
 

@@ -96,7 +96,7 @@ class Secrets(unittest.TestCase):
         lab.root("user", "grant-role", "ci", "_deploy")
         user = flags(f"{lab.folder}/ci/credentials")
         self.greet("two")
-        lab.apply(user=user)
+        lab.apply(f"--base={lab.versions()[0]}", user=user)
         self.assertEqual(self.live("a"), "two")
         lab.run("rollback", "--yes", user=user)
         self.assertEqual([lab.value(f"/db/{name}") for name in ("pw", "other", "unset")], ["real", "real", "changeme"])

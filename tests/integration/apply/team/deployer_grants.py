@@ -8,6 +8,7 @@ import ssl
 import unittest
 
 from cluster import Client, Refused, b64, decree, etcdctl, until
+from hazards import commit_rewritten
 from secure_lab import flags
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
@@ -30,6 +31,7 @@ class Team(unittest.TestCase):
     def begin(self, lab):
         self.lab = lab
         lab.join("a")
+        commit_rewritten(lab.site)
         lab.apply()
         lab.root("program", "add", "ci", f"{lab.folder}/ci", "--write", "/spare")
         self.ci = flags(f"{lab.folder}/ci/credentials")
@@ -52,6 +54,7 @@ class Team(unittest.TestCase):
         """Returns the flags of the apply that brings it."""
         lab = self.lab
         lab.write({"web/conf.d/app.conf": lab.service("app").replace("keys = /web\n", "")})
+        commit_rewritten(lab.site)
         lab.apply()
         lab.write({"site.conf": "secret = /web/password\n", "../secrets.yaml": "web/password: horse-battery\n"})
         return "--secrets", f"{lab.folder}/secrets.yaml"
