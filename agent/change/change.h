@@ -55,7 +55,9 @@ struct file_secrets {
     const int64_t *revisions; /* as secret_revisions in struct rendered_file */
     size_t n_revisions;
 
-    enum access_cause access; /* found by change_stage */
+    /* Found by change_stage. */
+    int64_t attrs_go_back_to; /* the revision of the version whose attributes come back; or 0 */
+    enum access_cause access;
 };
 
 struct change_file {

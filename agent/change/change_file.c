@@ -28,10 +28,20 @@ static bool gets_first_secret(const struct change *c, const struct change_file *
     return f->known->hides_secret && !change_file_is_known(f);
 }
 
+static bool is_newer_secret(const struct change *c, const struct change_file *f, int64_t revision)
+{
+    if (change_is_revert(c)) {
+        return version_place_lacked(c->version, c->stored_at, revision);
+    }
+    /* The host has missed the rollback and a later version. It cannot tell which secrets the
+     * rollback has restored, so each later write counts. */
+    return f->secrets.attrs_go_back_to != 0 && revision > f->secrets.attrs_go_back_to;
+}
+
 static bool has_newer_secret(const struct change *c, const struct change_file *f)
 {
-    for (size_t i = 0; i < f->secrets.n_revisions && change_is_revert(c); i++) {
-        if (version_place_lacked(c->version, c->stored_at, f->secrets.revisions[i])) {
+    for (size_t i = 0; i < f->secrets.n_revisions; i++) {
+        if (is_newer_secret(c, f, f->secrets.revisions[i])) {
             return true;
         }
     }

@@ -208,7 +208,10 @@ void change_paths_restore_attrs(const struct change *c, struct change_file *f)
         return;
     }
     if ((past.set_attrs & ~f->set_attrs) != 0 && w != NULL) {
-        is_reverted = given_up_find(&w->given_up, GIVEN_UP_ATTRS, f->dest) != NULL;
+        const struct given_up_line *line = given_up_find(&w->given_up, GIVEN_UP_ATTRS, f->dest);
+
+        is_reverted = line != NULL;
+        f->secrets.attrs_go_back_to = is_reverted ? MAX(line->reverts_to, (int64_t)1) : 0;
     }
     if (is_reverted) {
         file_attrs_take(&f->attrs, &past.attrs, past.set_attrs & ~f->set_attrs);

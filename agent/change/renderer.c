@@ -222,7 +222,7 @@ static bool may_expose(const struct renderer *r, const struct rendered_file *f)
     if (f->file->kind != FILE_TEMPLATE || f->n_found == 0) {
         return false;
     }
-    if (unit_path_is_of_systemd(f->dest) || r->has_rollback) {
+    if (unit_path_is_of_systemd(f->dest) || r->may_restore_modes) {
         return true;
     }
     return f->attrs.mode == (mode_t)-1 && stat(f->dest, &st) == 0 && (st.st_mode & S_IROTH) != 0;

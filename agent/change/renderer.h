@@ -23,7 +23,7 @@ struct renderer {
     void (*on_event)(struct renderer *r, const struct cycle_event *e);
     bool forgives; /* the next render has the refused instances again; it resets this */
     bool awaits_setup, is_previewed; /* as in struct render_source */
-    bool has_rollback; /* the stored version is one, and may bring a public mode back */
+    bool may_restore_modes; /* the host may be taking a stored rollback, or have missed one */
 
     /* Found. */
     struct rendered files;

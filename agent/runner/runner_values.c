@@ -63,7 +63,7 @@ bool runner_render(struct runner *r, const struct cycle_action *a, struct cycle_
         q.newest = NULL; /* a tryout must not render from the mirror, which has the stored values */
         q.values.is_stale = r->terms.undone != NULL; /* a rollback asks the store for nothing */
     }
-    r->renderer.has_rollback =
+    r->renderer.may_restore_modes = r->env->awaits_version(r->data) != NULL ||
         host_site_reverted_at(site_follower_site(r->env->feeds->site), r->s) != 0;
     is_done = renderer_start(&r->renderer, &q, ret);
     /* If too few instances are left, render again with the previously refused instances: the new

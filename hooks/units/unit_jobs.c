@@ -82,7 +82,7 @@ static struct unit_request begin_task(const struct unit_host *h, struct unit_tas
     const struct unit_request job = {
         t->unit, .method = t->run == RUN_RESTART ? "RestartUnit" : "StartUnit"};
 
-    if (unit_name_is(t->unit, ".timer") && !unit_is_active((struct unit){h->bus, t->unit})) {
+    if (unit_name_is(t->unit, ".timer")) {
         timer_guard_stamp(t->unit);
     }
     unit_reset_failed((struct unit){h->bus, t->unit});

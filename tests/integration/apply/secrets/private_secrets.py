@@ -112,6 +112,26 @@ class PrivateSecrets(unittest.TestCase):
         lab.apply("--prune")
         self.expect(self.host, {"named": 0o640}, "v3")
 
+    def test_so_does_a_host_that_has_missed_the_rollback_and_a_later_version(self):
+        lab = self.lab
+        late, = lab.join("b")
+        self.go_from_public_to_private()
+        late.stop()
+        lab.run("rollback", "--yes", "--keep-secrets")
+        lab.write({"web/templates/app": "later\n", **service(lab, "plain", "v1 " + SECRET)})
+        lab.apply("--prune", "--base", "3")
+        late.start("--services-from-store")
+        self.expect(late, {"plain": 0o600}, f"v1 {PASSWORD}")
+
+    def test_so_does_a_rollback_that_would_change_only_the_mode(self):
+        lab = self.lab
+        lab.write({"site.conf": "", "values.yaml": "web/a: one\ndb/password: in-git\n", **service(lab, "plain", SECRET)})
+        lab.apply()
+        lab.write({"site.conf": "secret = /db/password\n", "values.yaml": "web/a: one\n", **service(lab, "plain", SECRET, "mode = 0600\n")})
+        lab.apply(*self.given)
+        lab.run("rollback", "--yes", "--keep-secrets")
+        self.expect(self.host, {"plain": 0o600})
+
     def test_so_does_a_rollback_of_one_version(self):
         self.roll_back_with_newer_secret("--only", "2")
 
