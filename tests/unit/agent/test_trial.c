@@ -18,6 +18,8 @@
  */
 struct host {
     char dir[64];
+    const struct trial_base *base; /* of its trials, or NULL */
+    uid_t user;                    /* runs them, unless it is 0 */
     struct strbuf out; /* what the command printed in the trial */
 };
 
@@ -64,7 +66,7 @@ static int run_trial(struct host *h, const char *covered, const char *removed, c
     _cleanup_free_ char *dest = xasprintf("%s/%s", h->dir, covered != NULL ? covered : "");
     _cleanup_free_ char *gone = xasprintf("%s/%s", h->dir, removed != NULL ? removed : "");
     struct trial_file files[2];
-    struct trial t = {.files = files};
+    struct trial t = {.files = files, .base = h->base};
     int out[2], status, list;
     pid_t pid;
 
@@ -91,6 +93,10 @@ static int run_trial(struct host *h, const char *covered, const char *removed, c
         (void)dup2(out[1], STDOUT_FILENO);
         (void)close(out[0]);
         (void)close(out[1]);
+        if (h->user != 0 && (setgid(h->user) < 0 || setuid(h->user) < 0)) {
+            _exit(1);
+        }
+        (void)prctl(PR_SET_DUMPABLE, 1); /* as after an exec; it needs its files in /proc */
         _exit(chdir(h->dir) == 0 ? trial_main(argv) : 1);
     }
     (void)close(list);
@@ -237,10 +243,60 @@ TEST(trial, exit_status_is_that_of_the_command)
     assert_int_equal(run_trial(&h, "old", NULL, "exit 7"), 7);
 }
 
+/* The base has six new files and a new `old`, and lacks `gone`. Only the first trial can read the
+ * list of the base, so the later trials must share its mounts. */
+static void expect_shared_base(struct host *h)
+{
+    static const char *const names[] = {"gone", "old", "a", "b", "c", "d", "e", "below/f"};
+    _cleanup_(trial_base_close) struct trial_base base = {0};
+    struct trial_file files[ARRAY_SIZE(names)];
+    char dests[ARRAY_SIZE(names)][128];
+
+    for (size_t i = 0; i < ARRAY_SIZE(names); i++) {
+        (void)snprintf(dests[i], sizeof(dests[i]), "%s/%s", h->dir, names[i]);
+        files[i] = (struct trial_file){dests[i], .is_gone = i == 0, BYTES_LITERAL("base\n"),
+            .attrs = {0640, (uid_t)-1, (gid_t)-1}, .dirs.attrs = {(mode_t)-1, (uid_t)-1, (gid_t)-1}};
+    }
+    assert_int_equal(trial_base_open(&base, trial_list(&(struct trial){files, .n = ARRAY_SIZE(files)})), 0);
+    h->base = &base;
+    assert_int_equal(run_trial(h, "a", "gone", "cat a b below/f old; stat -c %a b; ! test -e gone"), 0);
+    assert_string_equal(strbuf_cstr(&h->out), "staged\nbase\nbase\nbase\n640\n");
+    assert_int_equal(ftruncate(base.list_fd, 0), 0);
+    assert_int_equal(run_trial(h, "new", "c", "cat a new; ! test -e c"), 0);
+    assert_string_equal(strbuf_cstr(&h->out), "base\nstaged\n");
+    assert_int_equal(run_trial(h, "b", NULL, "cat b c; ! test -e new"), 0);
+    assert_string_equal(strbuf_cstr(&h->out), "staged\nbase\n");
+    assert_file(h, "old", "old\n");
+    h->base = NULL;
+}
+
+TEST(trial, trials_share_a_base_but_not_their_own_files)
+{
+    _cleanup_host_ struct host h = {0};
+
+    skip_without_mounts();
+    set_up(&h);
+    expect_shared_base(&h);
+}
+
+TEST(trial, a_user_other_than_root_shares_a_base_too)
+{
+    _cleanup_host_ struct host h = {.user = geteuid() == 0 ? 65534 : 0};
+
+    set_up(&h);
+    assert_true(h.user == 0 || chown(h.dir, h.user, h.user) == 0);
+    if (run_trial(&h, "new", NULL, "true") != 0) {
+        SKIP("needs a mount namespace for the agent's checks");
+    }
+    expect_shared_base(&h);
+}
+
 TEST_MAIN(UNIT(trial, command_sees_new_bytes_in_an_existing_file_and_nobody_else_does),
     UNIT(trial, command_sees_new_and_removed_files_in_their_directory),
     UNIT(trial, link_gives_way_and_its_target_keeps_its_bytes),
     UNIT(trial, files_written_beside_new_files_stay_in_the_trial),
     UNIT(trial, mounts_below_a_covered_directory_stay_visible),
     UNIT(trial, owner_of_a_directory_cannot_lead_a_staged_file_elsewhere),
-    UNIT(trial, exit_status_is_that_of_the_command))
+    UNIT(trial, exit_status_is_that_of_the_command),
+    UNIT(trial, trials_share_a_base_but_not_their_own_files),
+    UNIT(trial, a_user_other_than_root_shares_a_base_too))

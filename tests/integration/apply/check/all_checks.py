@@ -1,10 +1,12 @@
 """A plan that changes any file of a host runs all its checks, and shows their new warnings."""
 
+import os
 import pathlib
 import unittest
 
 from cluster import until
 from hazards import PASSWORD, secrets, service
+from nginx_fleet import NGINX
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
 
@@ -94,6 +96,16 @@ class AllChecks(unittest.TestCase):
         self.assertRegex(warnings[0], "the check of proxy says: .*weak")
         self.assertNotIn(PASSWORD, warnings[0])
         self.assertIn("deprecated cipher", lab.run("plan", "put", "/tls/cert", "deprecated cipher").split("says")[1])
+
+    @unittest.skipUnless(os.path.exists(NGINX), "needs nginx")
+    def test_nginx_names_a_server_name_that_it_has_twice(self):
+        lab, directory = self.lab, self.host.dir
+        server = f"server {{ listen unix:{directory}/socket; server_name shop.example; }}\n"
+        main = f"pid {directory}/pid; error_log {directory}/errors; events {{}} http {{ access_log off; {server} include {directory}/*.site; }}\n"
+        lab.write(self.checked(f"{NGINX} -t -q -c {directory}/proxy", template=main))
+        self.assertNotIn("warning", lab.apply())
+        lab.write(service(lab, "second", server, dest=f"{directory}/second.site"))
+        self.assertRegex(lab.apply(), "warning: the check of proxy says: .*conflicting server name")
 
 
 if __name__ == "__main__":
