@@ -26,6 +26,7 @@ class Oracle:
         self.n_steps, self.has_revert = 0, False
         self.edits = collections.defaultdict(set)
         self.kept = collections.defaultdict(set)  # all texts that have had a reason to stay
+        self.disowned = set()  # the host has seen a version keep them, so they belong to no section
         self.deleted = set()  # entries of sets and trees, which take their original along
         self.untracked = set()  # kept by a version that the store has lost, so no later revert knows of them
         self.versions = {}  # the files of each version, while they are known exactly
@@ -66,7 +67,9 @@ class Oracle:
         return {self.versions[target].get(path)}
 
     def follow_kept(self, path, site, keys, rules):
-        """A kept file goes after all if its switched-off section goes, or if its set comes back without it."""
+        """A file that the host has left behind goes after all if its section goes, or if its set comes back without it."""
+        if path in self.disowned:
+            return
         directory = path.split("/")[0]
         if any(s.dest == directory for s in site.sections_on(self.groups, keys)):
             self.deleted.add(path)
@@ -89,6 +92,9 @@ class Oracle:
                 if not self.has_service_for(site, path):
                     fate.add(self.seen.get(path))
             self.fates[path] |= fate
+            if path in self.wanted and not rules.removes and site is not self.site and fate == {self.seen.get(path)} != {None}:
+                self.disowned.add(path)
+        self.disowned -= self.disowned if rules.target else set(wanted)
         if not rules.removes:
             self.note_missed_keeping(site)
         self.site, self.keys, self.wanted = site, dict(keys), wanted
@@ -137,6 +143,8 @@ class Oracle:
 
     def accept(self, files, version):
         self.written.update({path: s.text_with(self.keys) for path, s in self.wanted.items()})
+        if self.n_steps > 1:
+            self.disowned.clear()
         self.seen, self.n_steps, self.has_revert = files, 0, False
         self.fates.clear()
         if version is not None:

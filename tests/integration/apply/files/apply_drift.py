@@ -106,8 +106,8 @@ class Drift(unittest.TestCase):
         self.site(b="deadly")
         self.lab.apply(code=REFUSED)
         self.expect(a="fix", b="2", c="1")
-        for text in "3", None:
-            self.assertEqual(self.overwrite(a=text, b="2"), ["differs a h1"])
+        for text, row in ("3", "differs a h1"), (None, "remove a h1"):
+            self.assertEqual(self.overwrite(a=text, b="2"), [row])
             self.assertEqual(self.revert(), ["restore a h1"])
             self.expect(a="fix", b="2", c="1")
             self.assertEqual((self.top / "a").stat().st_mode & 0o777, 0o640)
