@@ -3,6 +3,7 @@
  * belongs to no package. The scripts of packages create further paths, which the recipes list. */
 #include "new_host.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fnmatch.h>
 #include <glob.h>
@@ -89,10 +90,62 @@ static void cut_to_needed(char *path)
     }
 }
 
+static bool lists_lines_of(const struct recipes *recipes, const char *path)
+{
+    _cleanup_free_ char *prefix = xasprintf("%s:", path);
+
+    for (const struct recipe *r = recipes->all; r < recipes->all + recipes->n; r++) {
+        const struct texts lines = r->lists[RECIPE_CREATED_LINES];
+
+        for (size_t i = 0; i < lines.n; i++) {
+            if (bytes_starts_with(bytes_str(lines.items[i]), bytes_str(prefix))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool is_created_line(const struct recipes *recipes, const char *path, struct bytes line)
+{
+    _cleanup_strbuf_ struct strbuf entry = {};
+    size_t start;
+
+    strbuf_printf(&entry, "%s:", path);
+    start = entry.len;
+    for (size_t i = 0; i < line.len && line.data[i] != '#'; i++) {
+        if (!isspace(line.data[i])) {
+            strbuf_append_char(&entry, (char)line.data[i]);
+        }
+    }
+    return entry.len == start || recipes_list(recipes, RECIPE_CREATED_LINES, strbuf_cstr(&entry));
+}
+
+/* No package has a digest of a file that its script writes, so the recipe lists the lines. */
+static bool has_further_lines(const struct recipes *recipes, const char *path)
+{
+    _cleanup_strbuf_ struct strbuf text = {};
+
+    if (!lists_lines_of(recipes, path)) {
+        return false;
+    }
+    if (file_read(path, CONFIGURATION_BYTES_MAX, &text, nullptr) < 0) {
+        return true;
+    }
+    for (struct bytes rest = strbuf_bytes(&text); rest.len > 0;) {
+        if (!is_created_line(recipes, path, bytes_cut(&rest, '\n'))) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_created(const struct recipes *recipes, const char *path)
 {
-    return recipes_list(recipes, RECIPE_CREATED, path) ||
-        recipes_list(recipes, RECIPE_HOST_FILES, path);
+    if (recipes_list(recipes, RECIPE_CREATED, path)) {
+        return !has_further_lines(recipes, path);
+    }
+    return recipes_list(recipes, RECIPE_HOST_FILES, path);
 }
 
 static bool is_adopted(const struct originals *o, const char *path)
@@ -254,10 +307,11 @@ static void add_lacking(const struct search *x, const json_t *packaged, struct t
     json_object_foreach(x->named, path, source)
     {
         _cleanup_free_ char *text = NULL;
+        const bool has_package = is_packaged(packaged, path);
 
-        if (!is_packaged(packaged, path)) {
+        if (!has_package && !recipes_list(&x->o->recipes, RECIPE_CREATED, path)) {
             text = describe(path, json_string_value(source));
-        } else if (is_edited(digests, path)) {
+        } else if (!has_package || is_edited(digests, path)) {
             text = xasprintf("an edited file of a package, named in %s", json_string_value(source));
         }
         if (text != NULL && !is_managed(x->o, path)) {

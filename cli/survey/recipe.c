@@ -17,7 +17,8 @@ extern const char *const recipe_texts[][2]; /* a name and a text; NULL-ended */
 const char *const recipe_step_names[RECIPE_STEPS] = {"check", "reload", "verify"};
 
 static const char *const list_names[RECIPE_LISTS] = {"paths", "units", "packages", "host_files",
-    "credentials", "access_rules", "foreign", "created", "defaults", "page_dirs", "main"};
+    "credentials", "access_rules", "foreign", "created", "created_lines", "defaults", "page_dirs",
+    "main"};
 
 /* ---- the file ---- */
 
