@@ -56,7 +56,7 @@ decree_library(agent
         runner/runner.c runner/runner_checks.c runner/runner_commands.c runner/runner_condition.c
         runner/runner_definitions.c
         runner/runner_excuses.c runner/runner_facts.c runner/runner_files.c runner/runner_tryout.c runner/runner_status.c
-        runner/runner_pages.c runner/runner_reloads.c runner/job_mask.c runner/runner_restarts.c runner/runner_setup.c runner/runner_units.c runner/runner_values.c runner/service_set.c runner/service_watches.c
+        runner/runner_pages.c runner/runner_reloads.c runner/first_services.c runner/job_mask.c runner/runner_restarts.c runner/runner_setup.c runner/runner_units.c runner/runner_values.c runner/service_set.c runner/service_watches.c
         report/host_jobs.c report/host_status.c report/job_publisher.c report/job_reporter.c report/pace.c report/reporter.c
         plan/answer_key.c plan/host_tests.c plan/plan_files.c plan/plan_hazards.c plan/plan_service.c plan/plan_units.c plan/rejected_lines.c plan/plan_watch.c
         plan/extra_files.c plan/other_checks.c plan/other_checks_list.c plan/planner.c plan/proposal.c plan/proposal_rules.c plan/why.c

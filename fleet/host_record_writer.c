@@ -114,9 +114,10 @@ static void list_facts(struct strbuf *out, const struct service_line *s)
 {
     const int64_t numbers[] = {s->state, s->revision, s->rendered_revision, s->tried_revision,
         s->is_stale, s->is_settled, s->is_redefined, s->has_live, s->has_own, s->reason.is_cut,
-        s->reason.is_host_defect, s->reason.is_left_down, s->reason.is_kept_edit,
-        s->key_counts.items != NULL, s->since_ms, s->success_ms, s->file_changed_ms, s->reloaded_ms,
-        s->n_unlisted_dests, s->has_journal, s->has_run_setup, s->lost_edit_revision};
+        s->reason.is_host_defect, s->reason.is_left_down, s->reason.has_never_worked,
+        s->reason.is_kept_edit, s->key_counts.items != NULL, s->since_ms, s->success_ms,
+        s->file_changed_ms, s->reloaded_ms, s->n_unlisted_dests, s->has_journal, s->has_run_setup,
+        s->lost_edit_revision};
     const char *const texts[] = {s->name, s->dest, s->from, s->overrides, s->reason.cause,
         s->reason.output_path, s->waits_for, s->cohort, s->why_reloaded, s->lost_edit};
 

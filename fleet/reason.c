@@ -99,6 +99,7 @@ struct reason reason_read(struct arena *a, const json_t *line, const char *name)
         .left_out = field_texts(a, line, "left_out"),
         .is_cut = field_flag(line, "left_out_cut"),
         .is_kept_edit = field_flag(line, "kept_edit"),
+        .has_never_worked = field_flag(line, "never_worked"),
         .is_left_down = field_flag(line, "left_down"),
         .is_host_defect = field_flag(line, "host_defect")};
 }
@@ -116,6 +117,7 @@ void reason_write(const struct reason *r, json_t *line, const char *name)
     }
     field_set_flag(line, "left_out_cut", r->is_cut || names.n < r->left_out.n);
     field_set_flag(line, "kept_edit", r->is_kept_edit);
+    field_set_flag(line, "never_worked", r->has_never_worked);
     field_set_flag(line, "left_down", r->is_left_down);
     field_set_flag(line, "host_defect", r->is_host_defect);
 }

@@ -15,10 +15,11 @@ struct reason {
     const char *output_path; /* on the host: the output of the failed command, for `decree why` */
     struct texts left_out;   /* the names of a set with on_error = skip that have failed */
     bool is_cut;             /* left_out may be incomplete */
-    bool is_host_defect; /* the host is at fault, as with a full disk, and any files would fail */
-    bool is_left_down;   /* the program has not worked since a failed apply */
-    bool is_kept_edit;   /* the files differ only by edits that a change has kept or restored */
-    const char *unit;    /* the failed unit of systemd, or NULL; it is not written to the store */
+    bool is_host_defect;   /* the host is at fault, as with a full disk, and any files would fail */
+    bool is_left_down;     /* the program has not worked since a failed apply */
+    bool has_never_worked; /* the host keeps the service's first files, which have not passed yet */
+    bool is_kept_edit;     /* the files differ only by edits that a change has kept or restored */
+    const char *unit;      /* the failed unit of systemd, or NULL; it is not written to the store */
 };
 
 /* Returns the cause with the place of the command's output, which the caller frees. If `host` is

@@ -45,7 +45,8 @@
  * from an outage of the service. The new files are refused if the service works with the previous
  * files, or if it was healthy just before the swap. Otherwise they are put in place again, since
  * their check has passed, and later rounds repeat only the reload. The first files of a service
- * stay even if they fail, unless the service was healthy without them.
+ * stay even if they fail, unless the service was healthy without them. On a new host they always
+ * stay, and no test runs before their swap, since it would only test the defaults of a package.
  *
  * Stops. EVENT_STOP cancels a check, a test or a drain, and waits for a write or a reload. If the
  * reload of new files has not begun, the next agent runs it. EVENT_INTERRUPT cancels a command at
@@ -172,6 +173,8 @@ struct attempt {
     bool is_unstarted; /* the service cannot have run yet */
     /* The host has no earlier files or values. Even as a follower, it may get untested values. */
     bool is_newcomer;
+    /* These are the service's first files on a new host. They replace only a package's defaults. */
+    bool replaces_defaults;
     bool is_live_only;  /* only live keys change */
     bool follows_cycle; /* another round for the same values has just ended */
 

@@ -135,6 +135,10 @@ void attempt_find_baseline(const struct attempt_step *s)
 {
     const struct attempt *a = s->a;
 
+    if (a->replaces_defaults) {
+        swap(s);
+        return;
+    }
     if (needs_verify(s)) {
         attempt_start_test(s, ATTEMPT_BASELINE, attempt_baseline_timeout_ms(s, SIGN_VERIFY));
     } else if (needs_health(s)) {

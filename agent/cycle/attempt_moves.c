@@ -83,6 +83,7 @@ void attempt_finish(const struct attempt_step *s, enum attempt_end how)
 void attempt_fail(const struct attempt_step *s, enum service_state state, const char *summary)
 {
     s->a->failure.state = state;
+    s->a->failure.reason.has_never_worked = state == SERVICE_DOWN && !s->a->staged.was_taken;
     s->a->summary = summary;
     attempt_finish(s, END_FAILED);
 }

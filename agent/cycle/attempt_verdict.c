@@ -107,6 +107,9 @@ static bool may_be_cause(const struct attempt_step *s, bool is_judged)
     if (s->facts->policy.trusts_live_keys && a->failure.state == SERVICE_VERIFY_FAILED) {
         return false;
     }
+    if (a->replaces_defaults) {
+        return false;
+    }
     /* A service cannot start without its first files, so they stay. */
     return attempt_blames_change(a) || (is_judged && !a->staged.is_first);
 }

@@ -67,6 +67,7 @@ struct cycle_facts {
      * of the current version. */
     const struct version_proof *proof; /* or NULL */
     int64_t defined_at;
+    bool is_of_new_host; /* the service has come to a host without the files of any service */
     /* The record of its group's last version, even if it does not name the service; or NULL. */
     const struct version_proof *last_version;
     /* Not NULL if the host has missed a tested version, which it must take as a whole. Until

@@ -55,7 +55,7 @@ static int open_below(const struct state_dir *d, const char *name, int *ret_fd, 
 static int make_directories(const struct state_dir *d, struct err *reterr)
 {
     static const char *const names[] = {STATE_COHORTS, STATE_VALUES, STATE_INSTANCES,
-        STATE_JOURNALS, STATE_LEFT_DOWN, STATE_GENERATED, STATE_HOOKS, STATE_SETUPS};
+        STATE_JOURNALS, STATE_LEFT_DOWN, STATE_FIRST, STATE_GENERATED, STATE_HOOKS, STATE_SETUPS};
     int rc = 0;
 
     for (size_t i = 0; i < ARRAY_SIZE(names) && rc == 0; i++) {

@@ -22,6 +22,7 @@ enum { STAMP_KEY_DIGITS = 32 };
 #define STATE_INSTANCES "instances" /* its last good lists from the catalog */
 #define STATE_JOURNALS "journals"   /* the time from which `decree why` shows its journal */
 #define STATE_LEFT_DOWN "left-down" /* it has not worked since a failed apply */
+#define STATE_FIRST "first"         /* it has come to a new host (first_services.h) */
 #define STATE_GENERATED "generated" /* NAME.json and NAME.setup: its `keys` and its `setup` */
 #define STATE_HOOKS "hooks"         /* a directory for each service with `keys` (key_memory.h) */
 #define STATE_SETUPS "setups"       /* setup.h; its records outlive their services */

@@ -41,6 +41,7 @@ static struct cycle_facts facts_by_store(const struct runner *r)
     f.proof = host_site_proof(site, r->s, env->host);
     f.last_version = host_site_group_proof(site, r->s->group);
     f.defined_at = r->s->group != NULL ? site->written_revision : 0;
+    f.is_of_new_host = r->feed.is_of_new_host;
     f.awaits_version = awaited_version(r);
     if (r->cycle.values.wish.is_revert) {
         f.settle_ms = 0;

@@ -23,12 +23,21 @@ static enum baseline watched_as(const struct runner *r)
     return r->cycle.monitor.watch.signs[SIGN_VERIFY].baseline;
 }
 
+/* A new host makes no survey before its first files, and may come up during an outage. */
+static const struct pages *baseline_of_own_change(const struct runner *r)
+{
+    if (r->pages.latest.n == 0 && !r->cycle.attempt.staged.was_taken) {
+        return nullptr;
+    }
+    return &r->pages.latest;
+}
+
 /* Returns the answers with which this run is compared, or NULL if it only asks whether any page
  * works. */
 static const struct pages *baseline_of_run(const struct runner *r)
 {
     if (is_of_change(r) && !r->pages.is_survey) {
-        return runner_has_terms(r) ? &r->pages.of_apply : &r->pages.latest;
+        return runner_has_terms(r) ? &r->pages.of_apply : baseline_of_own_change(r);
     }
     return watched_as(r) == BASELINE_PASSES ? &r->pages.of_apply : NULL;
 }

@@ -5,6 +5,7 @@
 
 #include "argv.h"
 #include "clock.h"
+#include "first_services.h"
 #include "log.h"
 #include "preview.h"
 #include "saved_values.h"
@@ -176,7 +177,7 @@ static int remove_generated(const struct state_dir *dir, const char *name)
 static void forget_service(const struct state_dir *dir, const char *name)
 {
     static const char *const directories[] = {
-        STATE_COHORTS, STATE_VALUES, STATE_INSTANCES, STATE_JOURNALS, STATE_LEFT_DOWN};
+        STATE_COHORTS, STATE_VALUES, STATE_INSTANCES, STATE_JOURNALS, STATE_LEFT_DOWN, STATE_FIRST};
 
     state_queue_call(dir, record_store_remove_service, name);
     state_queue_call(dir, remove_generated, name);
@@ -510,14 +511,31 @@ void service_set_add_dropped(struct service_set *set, const struct service *s)
     runner_configure(e->runner);
 }
 
-static void take_service(struct service_set *set, struct service **s)
+static bool is_host_new(struct service_set *set, const struct services_config *c)
+{
+    service_set_for_each_with_guests (e, set) {
+        if (first_services_has_files(set->runners.dir, e->feed->s)) {
+            return false;
+        }
+    }
+    for (size_t i = 0; i < c->n; i++) {
+        if (first_services_has_files(set->runners.dir, c->services[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void take_service(struct service_set *set, struct service **s, bool is_new_host)
 {
     struct service_entry *e = find_with_guests(set, (*s)->name);
 
     apply_options(set->o, *s);
     service_watches_add_units(set, *s);
     if (e == NULL) {
-        runner_configure(add_entry(set, TAKE_PTR(*s))->runner);
+        e = add_entry(set, TAKE_PTR(*s));
+        e->feed->is_of_new_host = first_services_note(set->runners.dir, e->feed->s, is_new_host);
+        runner_configure(e->runner);
         return;
     }
     if (!e->is_retiring && !e->is_guest && service_equal(e->feed->s, *s)) {
@@ -729,10 +747,12 @@ void service_set_release(struct service_entry *e, bool has_files)
 
 void service_set_configure(struct service_set *set, struct services_config *c_consume)
 {
+    const bool is_new_host = is_host_new(set, c_consume);
+
     wanted_paths_replace(&set->paths, c_consume->paths);
     drop_services(set, c_consume);
     for (size_t i = 0; i < c_consume->n; i++) {
-        take_service(set, &c_consume->services[i]);
+        take_service(set, &c_consume->services[i], is_new_host);
     }
     take_faults(set, c_consume);
     services_config_deinit(c_consume);

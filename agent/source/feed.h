@@ -59,6 +59,7 @@ enum origin_state { ORIGIN_UNJUDGED, ORIGIN_SAVED, ORIGIN_ACCEPTED, ORIGIN_NO_KE
 struct feed {
     const struct service *s; /* borrowed: the newest definition. The service keeps it up to date */
     bool is_in_tryout;       /* a turn gives the service its values (agent/turn/tryout.h) */
+    bool is_of_new_host;     /* see agent/runner/first_services.h */
 
     /* Written within agent/source. */
     struct list link;

@@ -50,6 +50,9 @@ static bool is_failing(const struct service_line *s)
 
 static bool is_new(const struct service_line *s)
 {
+    if (s->reason.has_never_worked) {
+        return true;
+    }
     return s->rendered_revision == 0 && s->state != SERVICE_UNHEALTHY;
 }
 

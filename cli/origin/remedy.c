@@ -53,5 +53,8 @@ enum remedy remedy_choose(const struct evidence *e)
     if (blames_version(e)) {
         return e->state == SERVICE_UNHEALTHY ? REMEDY_START_OR_ROLLBACK : REMEDY_ROLLBACK;
     }
-    return is_down(e) ? REMEDY_START : REMEDY_NONE;
+    if (!is_down(e)) {
+        return REMEDY_NONE;
+    }
+    return e->is_new ? REMEDY_SETUP : REMEDY_START;
 }

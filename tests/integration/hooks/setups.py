@@ -374,8 +374,9 @@ class Applies(Sites, unittest.TestCase):
                                                              f"[file f]\ncopy = f\ndest = {top}/f\n")
         lab.write({"web/files/f": "of the site"})
         lab.apply()
-        lab.join("h4")
-        until(LIMIT_S, "it fails", lambda: "h4, base: reload-failed" in lab.store.attempt("why").stdout, 0.1)
+        (bad,) = lab.join("h4")
+        until(LIMIT_S, "it fails", lambda: "h4, base: down" in lab.store.attempt("why").stdout, 0.1)
+        self.assertEqual(read(bad.dir, "f"), "of the site")
         (good,) = lab.join("h5")
         until(LIMIT_S, "the next host has the file", lambda: read(good.dir, "f") == "of the site")
 

@@ -85,7 +85,7 @@ static void take_fact(struct cycle_facts *f, const char *word)
         {"verify", &f->has_verify}, {"rollout", &f->has_rollout}, {"drain", &f->drains},
         {"instance", &f->has_instance}, {"healthy", &f->policy.is_up},
         {"canary", &f->policy.is_canary}, {"awaited", &f->is_awaited},
-        {"monitor", &f->signs.has_verify}, {}};
+        {"monitor", &f->signs.has_verify}, {"new-host", &f->is_of_new_host}, {}};
 
     if (strcmp(word, "settle") == 0) {
         f->settle_ms = SETTLE_MS;
@@ -153,8 +153,8 @@ static struct cycle_event event_of(const struct scenario *s, const char *verb, c
         take_detail(&e, strsep(&details, " "));
     }
     e.has_live = e.is_live;
-    e.staged.was_taken = !e.staged.is_first;
-    e.staged.revision = e.staged.is_first ? 0 : 1;
+    e.staged.was_taken = !e.staged.is_first && !s->facts.is_of_new_host;
+    e.staged.revision = e.staged.was_taken ? 1 : 0;
     return e;
 }
 

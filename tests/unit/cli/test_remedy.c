@@ -42,6 +42,8 @@ static const struct {
         {.state = SERVICE_WRITE_FAILED, .is_host_defect = true, .n_failing = 1, LOOKED}},
     {"new hosts fail", REMEDY_SETUP,
         {.state = SERVICE_CHECK_FAILED, .is_new = true, .n_working = 1, LOOKED}},
+    {"a new host is down, and no other host runs", REMEDY_SETUP,
+        {.state = SERVICE_DOWN, .is_new = true}},
     {"one host of many refuses the version", REMEDY_NONE,
         {.state = SERVICE_RELOAD_FAILED, .n_working = 9, .n_failing = 1, LOOKED}},
     {"the service has failed before the version", REMEDY_START,

@@ -12,7 +12,7 @@ from booted import connect
 from cluster import TOP, until
 from packaged_programs import OLD, PROGRAMS, PSQL
 from rebooting_host import RebootingHost
-from shipped_units import install
+from shipped_units import install, wait
 from systemd_fleet import FleetCase
 from workstation import Workstation
 
@@ -200,6 +200,74 @@ for recipe in PROGRAMS:
     setattr(Twins, f"test_{recipe.replace('-', '_')}", lambda self, name=recipe: self.follow(name))
 
 
+class MissingRoot(AdoptionCase):
+    """The new host has nginx with the defaults of its package, but lacks /srv/shop."""
+
+    PAGE = "mkdir -p /srv/shop; echo shop >/srv/shop/index.html"
+
+    def adopt_shop(self, verify):
+        (first,) = self.start_fleet(1)
+        first.run(f"cd /etc/nginx; rm sites-enabled/default; {self.PAGE}; echo 'server {{ listen 80; root /srv/shop; }}' >conf.d/shop.conf; systemctl start nginx")
+        self.adopt("/etc/nginx")
+        first.run(f"sed -i 's,^verify.*,verify = {verify}\\nverify_timeout = 2s,' {self.service}")
+        self.apply({}, "--strict")
+
+    def join(self, before="true", group="web"):
+        host = self.enterContext(RebootingHost("web2"))
+        connect(self.first, host)
+        token = self.decree(f"token create --agent --group {group}").split()[-1]
+        install(host, f"role = agent\nservices-from-store = yes\njoin = {token}\n")
+        host.run(f"{before}; systemctl start nginx decreed-agent")
+        return host
+
+    def expect_kept_files(self, host):
+        wait(self.first, "decree hosts | grep -E '^web2 +(down|refused)'")
+        self.assertIn("404", host.run("curl -s localhost").stdout)
+        self.assertNotRegex(host.journal(), "putting the previous files back")
+        why = self.first.run("decree why", check=False).stdout
+        self.assertRegex(why, "(?s)has never worked on web2.*add a line 'setup'")
+        self.assertNotIn("restart", why.split("has never worked")[1])
+
+    def expect_shop(self, host):
+        wait(self.first, "decree status | grep '2 hosts, 2 ok'")
+        self.assertEqual(host.run("curl -s localhost").stdout, "shop\n")
+
+    def test_the_files_stay_until_a_setup_brings_the_directory(self):
+        self.adopt_shop("http://localhost/")
+        host = self.join()
+        self.expect_kept_files(host)
+        self.first.run(f"sed -i '/^check/i setup = {self.PAGE}' {self.service}")
+        self.apply({})
+        self.expect_shop(host)
+
+    def test_no_verify_runs_with_the_defaults_and_a_directory_by_hand_is_enough(self):
+        self.adopt_shop("sh -c \"ls /etc/nginx/sites-enabled >>/run/seen; curl -fs localhost\"")
+        host = self.join()
+        self.expect_kept_files(host)
+        self.assertEqual(host.run("cat /run/seen").stdout, "")
+        host.run(self.PAGE)
+        self.expect_shop(host)
+
+    def test_a_service_that_gets_its_files_after_a_restart_of_the_agent_keeps_them_too(self):
+        self.adopt_shop("http://localhost/")
+        self.first.run(f"sed -i '/^check/i setup = test ! -e /run/no-mirror' {self.service}")
+        self.apply({"web/conf.d/motd.conf": "[file motd]\nsrc = motd\ndest = /etc/motd.shop\n", "web/templates/motd": "hello\n"})
+        host = self.join("touch /run/no-mirror")
+        wait(host, "test -e /etc/motd.shop")
+        host.run("systemctl stop decreed-agent; rm /run/no-mirror; systemctl start decreed-agent")
+        wait(self.first, "decree hosts | grep '^web2 .*404'")
+        self.expect_kept_files(host)
+
+    def test_a_host_with_services_rolls_back_to_the_files_that_a_further_group_replaces(self):
+        self.adopt_shop("http://localhost/")
+        self.apply({"base/conf.d/motd.conf": "[file motd]\nsrc = motd\ndest = /etc/motd.shop\n", "base/templates/motd": "hello\n"})
+        host = self.join(group="base")
+        wait(self.first, "decree status | grep '2 hosts, 2 ok'")
+        self.decree("group add web web2")
+        wait(self.first, "decree hosts | grep -E '^web2 +refused'")
+        host.run("test -e /etc/nginx/sites-enabled/default; curl -fs localhost")
+
+
 class Reports(AdoptionCase):
     def test_the_files_of_packages_name_no_path_that_a_new_host_would_lack(self):
         """Each file gets a further line break, since adoption reads only the files that it copies."""
@@ -233,6 +301,13 @@ class Reports(AdoptionCase):
         self.assertIn("The site stays as it is.", again)
         self.assertNotIn("new host", again)
         self.assertNotIn("extra", self.apply({"web/files/nginx/conf.d/shop.conf": "server { listen 81; }\n"}, "--dry-run"))
+
+    def test_postfix_names_edited_aliases(self):
+        self.need_package(PROGRAMS["postfix"])
+        self.start_fleet(1)
+        for line, lacking in ("# a comment", []), ("root: ops@example.org", ["/etc/aliases"]):
+            self.first.run(f"rm -rf /srv/site*; printf 'postmaster:\\troot\\n{line}\\n' >/etc/aliases")
+            self.assertEqual([row["path"] for row in self.adopt("/etc/postfix")["lacking"]], lacking)
 
     def test_a_later_host_keeps_a_deleted_default_and_a_deleted_copy_gives_the_file_of_the_package(self):
         station = Workstation(self, self.start_fleet(3))
