@@ -3,7 +3,8 @@
 The site has six settings, and each edit gives one of them a word that is new in the history. So the oracle needs none of Decree's
 rules to know whose work an apply replaces:
 
-- An apply must stop if it replaces a live word that its directory and its git history never had.
+- An apply must stop if it replaces a live word that its directory and its git history never had. If a rollback has restored
+  that word, it is enough to have had the undone word, since the apply is then a correction.
 - It must stop if it brings back all words of a rollback, before any other apply has succeeded.
 - It must succeed if it is ordinary: each word that it replaces comes from an apply of this directory, or is in its history through a
   commit that was applied as it is. A shallow job knows only the commits that jobs have applied.
@@ -61,7 +62,7 @@ class CheckoutRun:
         first = self.people["ann"]("git rev-parse HEAD").strip()
         # For each setting: who has applied its live word, and from which commit if it had no changes.
         self.appliers = {name: [("job", first)] for name in VALUES + LINES}
-        self.undone, self.is_after_rollback = [], False
+        self.undone, self.restored, self.is_after_rollback = [], [], False
 
     def play(self, history):
         self.done.append(history[0])
@@ -93,7 +94,8 @@ class CheckoutRun:
         self.people["ann"](f"rollback {len(self.versions) - 1}")
         target, left = self.versions[-2:]
         self.undone.append(left.items() - target.items())
-        for name, _ in self.undone[-1]:
+        for name, word in self.undone[-1]:
+            self.restored.append(((name, target[name]), (name, word)))
             self.appliers[name] = []
         self.versions.append(target)
         self.is_after_rollback = True
@@ -127,7 +129,8 @@ class CheckoutRun:
         live = self.versions[-1]
         replaced = live.items() - site.words.items()
         returns = [undone for undone in self.undone if undone - live.items() and undone - live.items() <= site.words.items()]
-        if replaced - site.known or (self.is_after_rollback and self.undone[-1] in returns):
+        unknown = replaced - site.known - {word for word, undone in self.restored if undone in site.known}
+        if unknown or (self.is_after_rollback and self.undone[-1] in returns):
             kind, codes = "harmful", [STOPPED]
         elif not returns and all(self.is_ordinary(who, site, name, is_shallow) for name, _ in replaced):
             kind, codes = "ordinary", [0]
