@@ -34,7 +34,7 @@ class Steps(unittest.TestCase):
         late.agent.stop()
         self.write(common="set $b two;\n", shop=line_of("$b"))
         self.assertNotIn("no check", self.lab.apply("--dry-run"))
-        self.lab.apply(user=self.lab.login("ci", "_deploy"))
+        self.lab.apply("--base", "1", user=self.lab.login("ci", "_deploy"))
         late.start()
         self.await_page("two")
         self.lab.run("rollback", "--yes")
