@@ -68,7 +68,7 @@ class AllHosts(JobCase):
                 web1.write(f"/srv/site/{path}", text)
             return web1.run(f"DECREE_LOGIN={login} decree apply /srv/site --yes {flags} 2>&1", check=False, timeout=300)
 
-        self.assertIn("live on 2 of 2 hosts, signed by ci", deploy(f"echo $A $PWD; {SCRIPT}").stdout)
+        self.assertIn("live on 2 of 2 hosts, signed by ci", deploy(f"echo $A $PWD; {SCRIPT}", "--base=1").stdout)
         self.assertEqual(self.decree("jobs tick --run"), "b /root\n")
         web2.run("touch /srv/bad; ! decree jobs tick --run")
         self.await_states(web1="ok", web2="failed")

@@ -21,7 +21,7 @@ class Troubles(unittest.TestCase):
         until(LIMIT_S, "the link is lost", lambda: "troubles" in lab.report(), 0.5)
         for value, user in ("two", None), ("three", deployer):
             lab.write({"values.yaml": f"web/a: {value}"})
-            told = lab.apply("--strict", "--debug", user=user)
+            told = lab.apply("--strict", "--debug", f"--base={lab.versions()[0]}", user=user)
             self.assertEqual(told.splitlines()[-1], f"note: the member {lost.name} of the store is unreachable; if another member fails, "
                                                     "you cannot deploy; see decree status")
             self.assertNotIn(f"> POST {lost.url}", told)

@@ -20,7 +20,7 @@ class LinkCase(absent_hosts_lab.AbsenceCase):
         self.link = FlakyLink(self.lab.store.client_port)
         self.addCleanup(self.link.close)
         self.user = self.lab.login("deployer", "_deploy")
-        self.afar = [*self.link.flags, *self.user]
+        self.afar = [*self.link.flags, *self.user, "--base=1"]
 
     def start(self, *words):
         return self.lab.start_apply("--yes", *words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

@@ -117,7 +117,7 @@ class Compactions(FaultCase):
     def test_a_refusal_counts_after_its_key_and_its_history_are_gone(self):
         link = FlakyLink(self.lab.store.client_port)
         self.addCleanup(link.close)
-        process = self.start_held(*link.flags, *self.lab.login("deployer", "_deploy"))
+        process = self.start_held("--base=1", *link.flags, *self.lab.login("deployer", "_deploy"))
         link.cut()
         dead = pathlib.Path(self.lab.folder, "a", "dead")
         dead.touch()
@@ -200,7 +200,7 @@ class LastLines(FaultCase):
         link = FlakyLink(self.lab.store.client_port)
         self.addCleanup(link.close)
         link.loses_all_after = lambda: self.lab.value("/web/a") == "two"
-        told = self.lab.apply(*link.flags, *self.lab.login("deployer", "_deploy"), code=UNREACHABLE, timeout=3 * LIMIT_S)
+        told = self.lab.apply("--base=1", *link.flags, *self.lab.login("deployer", "_deploy"), code=UNREACHABLE, timeout=3 * LIMIT_S)
         self.assertIn("Version 2 may be written or not", told)
         self.assertNotRegex(told, "(?m)^back|roll")
         self.assertEqual(self.lab.files(), ["v1 two"])
