@@ -164,6 +164,7 @@ class LockoutCase(SshdCase):
         self.keys = read(self.top, "keys")
         self.set_keys(self.keys)
         self.assertRegex(self.lab.apply("--strict"), "untested the SSH login: .*--ssh HOST")
+        self.type("apply", str(self.lab.site), "--yes")  # from now on, this user has seen the site
         write_files(self.top, {"keys": "", "calls": ""})
 
     def set_keys(self, text):

@@ -27,7 +27,7 @@ class Lockout(LockoutCase):
         write_files(self.top, {"more": f"UserKnownHostsFile {self.lab.folder}/a/known\n"})
         self.lab.write({"web/templates/known": "server " + read(self.top, "old.pub")})  # to ssh, the server has a new key
         self.set_keys(self.keys + "# more\n")
-        self.assertIn("untested the SSH login: the host key has changed", self.apply())
+        self.assertIn("untested the SSH login: the host key has changed", self.apply("--base=2"))
 
     def apply_with_a_broken_first_host(self, ssh_hosts):
         """The SSH host b only forwards, so its name is believed."""

@@ -28,7 +28,7 @@ class Script(ScriptCase):
         write_files(self.top, {"more": f"UserKnownHostsFile {self.lab.folder}/a/known\n"})
         self.lab.write({"web/templates/known": "server " + read(self.top, "old.pub")})
         self.set_keys(self.keys + "# more\n")
-        self.assertIn("untested the SSH login: the host key has changed", self.apply())
+        self.assertIn("untested the SSH login: the host key has changed", self.apply("--base=2"))
 
     def test_each_login_may_prompt_at_the_terminal(self):
         self.set_keys(self.keys + "# more\n")

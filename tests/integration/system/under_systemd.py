@@ -111,6 +111,8 @@ class Store(unittest.TestCase):
     def a_wrong_place_for_the_data_is_reported(self, h):
         h.write(CONF, "data-dir = /srv/decree\n")
         h.run("! systemctl start decreed")
+        wait(h, "journalctl -p err | grep 'data of this member is missing in /srv/decree'")
+        h.run("rm /etc/decree/store-started; ! systemctl start decreed")
         wait(h, "journalctl -p err | grep ReadWritePaths=")
         h.write(CONF, "")
         h.run("cd /var/lib; mv decree moved; ln -s moved decree; ! systemctl start decreed")
