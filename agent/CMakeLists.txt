@@ -1,4 +1,4 @@
-set(layers files records pages config rollout health cycle render site source drain change runner report plan turn .)
+set(layers files records pages config rollout health cycle render site source change drain runner report plan turn .)
 
 # Also for decreed-trial, a small program that starts quickly.
 decree_library(trial
@@ -15,7 +15,7 @@ decree_library(services
         config/config_hosts.c config/config_plain.c config/service_ini_files.c config/service_ini_dest.c
         config/service_ini_generated.c config/service_ini_job.c config/service_job.c
         config/service_ini_unit.c config/service_scopes.c config/services_config.c config/toml.c
-        config/signed_values.c config/wanted_paths.c pages/page_probe.c pages/page_urls.c pages/verify_pages.c
+        config/signed_values.c config/wanted_paths.c pages/health_option.c pages/page_probe.c pages/page_urls.c pages/verify_pages.c
     LIBS decree_announce decree_fleet decree_hooks decree_templates decree_trial
     PRIVATE_LIBS decree_cert)
 # Renders a service from a mirror. Also for `decree render`.
@@ -51,10 +51,11 @@ decree_library(agent
         change/change_edits.c change/edit_advice.c change/change_paths.c change/change_records.c change/file_access.c change/file_job.c change/path_work.c
         change/instance_check.c change/job_check.c change/saved_values.c change/renderer.c
         change/service_command.c change/service_facts.c change/foreign_path.c change/step_files.c change/setups.c change/shrink_guard.c change/template_edits.c
-        drain/drain_ledger.c drain/drains.c
+        drain/drain_board.c drain/drain_file.c drain/drain_ledger.c drain/drains.c drain/health_urls.c
+        drain/host_drain.c drain/host_exit.c
         change/instance_sieve.c change/proxy_update.c change/reloads.c change/sieve.c change/unit_journal.c
         runner/runner.c runner/runner_checks.c runner/runner_commands.c runner/runner_condition.c
-        runner/runner_definitions.c
+        runner/runner_definitions.c runner/runner_drain.c runner/service_drains.c
         runner/runner_excuses.c runner/runner_facts.c runner/runner_files.c runner/runner_tryout.c runner/runner_status.c
         runner/runner_pages.c runner/runner_reloads.c runner/first_services.c runner/job_mask.c runner/runner_restarts.c runner/runner_setup.c runner/runner_units.c runner/runner_values.c runner/service_set.c runner/service_watches.c
         report/host_jobs.c report/host_status.c report/job_publisher.c report/job_reporter.c report/pace.c report/reporter.c

@@ -8,6 +8,7 @@
 #include <malloc.h>
 
 #include "change_end.h"
+#include "drain_file.h"
 #include "host_pause.h"
 #include "host_status.h"
 #include "job_publisher.h"
@@ -18,6 +19,7 @@
 #include "plan_desk.h"
 #include "preview.h"
 #include "readiness.h"
+#include "service_drains.h"
 #include "signals.h"
 #include "state_queue.h"
 
@@ -43,6 +45,7 @@ struct agent {
     struct job_reporter *jobs;   /* likewise, and from the stop on */
     struct job_publisher *runs;  /* with `jobs` */
     uint64_t stop_at_ms;         /* on the loop's clock; 0 unless a stop waits for a test */
+    enum absence_state reported_absence;
     int exit_code;
 };
 
@@ -232,10 +235,20 @@ static void on_signal(struct signals *signals, enum signal_meaning meaning, int 
 
 /* ---- news ---- */
 
+static void wake_drain(const struct agent *a)
+{
+    struct host_drain *host = drains_host(a->services.runners.drains);
+
+    if (host != nullptr) {
+        host_drain_wake(host);
+    }
+}
+
 static void on_status(void *data, bool is_urgent)
 {
     struct agent *a = data;
 
+    wake_drain(a);
     if (a->reporter != NULL && a->state != AGENT_STOPPING) {
         reporter_wake(a->reporter, is_urgent);
     }
@@ -250,6 +263,22 @@ static void on_status(void *data, bool is_urgent)
 static void on_config(void *data, struct services_config *c_consume)
 {
     service_set_configure(&((struct agent *)data)->services, c_consume);
+    wake_drain(data);
+}
+
+static bool has_unreported_absence(const struct agent *a)
+{
+    return drains_absence(a->services.runners.drains).state != a->reported_absence;
+}
+
+static void on_drain_news(void *data)
+{
+    struct agent *a = data;
+
+    service_set_take_drain_news(&a->services);
+    if (has_unreported_absence(a) || a->reported_absence != ABSENCE_NONE) {
+        on_status(a, true);
+    }
 }
 
 static bool is_rare(void *data, int64_t revision, struct bytes key)
@@ -389,6 +418,9 @@ static void on_standing(void *data, struct standing standing)
 
     plan_desk_set_standing(((struct agent *)data)->plans, standing);
     rollouts_set_host(env->rollouts, standing.name, standing.lease, standing.is_displaced);
+    if (drains_host(env->drains) != nullptr) {
+        host_drain_set_host(drains_host(env->drains), standing.name, standing.lease);
+    }
     if (standing.name != NULL || standing.is_displaced) {
         announcer_pause(env->announcer, standing.is_displaced);
     }
@@ -406,8 +438,9 @@ static bool is_ahead(const void *source, const struct service *s)
 
 static char *describe_host(void *data, const char *name)
 {
-    const struct agent *a = data;
+    struct agent *a = data;
 
+    a->reported_absence = drains_absence(a->services.runners.drains).state;
     return host_status_describe(&a->services, &a->pause, name);
 }
 
@@ -420,7 +453,8 @@ static bool is_well(void *data)
 {
     const struct agent *a = data;
 
-    if (a->pause.order.is_set) {
+    /* An operator must see at once that the host has left its balancers, or has returned. */
+    if (a->pause.order.is_set || has_unreported_absence(a)) {
         return false;
     }
     service_set_for_each (e, &a->services) {
@@ -464,8 +498,9 @@ static void start_services(struct agent *a)
         env->announcer = announcer_new(&a->loop, client, o->name, o->address);
         announcer_pause(env->announcer, true);
         announcer_tell_failures(env->announcer, service_set_doubt, &a->services);
-        env->drains =
-            drains_new(env->announcer, o->drain_file, service_set_take_drain_news, &a->services);
+        const struct host_drain_env drain_env = service_drains_env(&a->services);
+
+        env->drains = drains_new(env->announcer, &drain_env, on_drain_news, a);
         env->rollouts = rollouts_new(&(struct rollouts_env){.loop = &a->loop,
             .client = client,
             .host = o->name,
@@ -484,7 +519,7 @@ static int open_state(struct agent *a, struct err *reterr)
     int rc = state_dir_open(&a->dir, reterr);
 
     if (rc == 0 && !a->o->once) { /* the lock of the directory shows that no other agent drains */
-        drains_remove_file(a->o->drain_file);
+        drain_file_remove(a->o->drain_file);
     }
     state_queue_open(&a->dir, &a->loop);
     if (rc != 0) {
@@ -604,8 +639,8 @@ static void close_handles(struct agent *a)
     a->runs = job_publisher_free(a->runs);
     plan_desk_close(a->plans);
     service_set_deinit(&a->services);
-    env->http = v3_http_free(env->http);
     env->drains = drains_free(env->drains);
+    env->http = v3_http_free(env->http);
     env->announcer = announcer_free(env->announcer);
     a->program = program_free(a->program);
     env->rollouts = rollouts_free(env->rollouts);

@@ -21,6 +21,7 @@
 #include "haproxy_update.h"
 #include "join_news.h"
 #include "key_memory.h"
+#include "open_connections.h"
 #include "log.h"
 #include "options.h"
 #include "outside.h"
@@ -363,6 +364,9 @@ int main(int argc, char **argv)
     }
     if (argc == 4 && strcmp(argv[1], KEY_MEMORY_WAIT_WORD) == 0) {
         key_memory_wait_main(argv[2], argv[3]);
+    }
+    if (argc >= 4 && strcmp(argv[1], OPEN_CONNECTIONS_WORD) == 0) {
+        open_connections_main(argv + 2);
     }
     if (argc == 3 && strcmp(argv[1], HAPROXY_UPDATE_WORD) == 0) {
         haproxy_update_main(argv[2]);

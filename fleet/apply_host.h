@@ -50,17 +50,9 @@ struct host_turn {
     /* How long after called_ms the command waits for the claim or the next result. */
     uint64_t patience_ms;
     uint64_t took_ms; /* the time from its claim to its first pass */
-};
-
-/* The facts by which batch_drains.h decides whether the host may leave its balancers. Each name
- * is GROUP/SERVICE. */
-struct host_drains {
-    struct texts services; /* the changed services that take the whole host out of its balancers */
-    /* The services that worked on this host when the apply began. Only services that some host
-     * drains are listed. */
-    struct texts working;
-    /* The host left its balancers in the previous batch, so they may not have taken it back yet. */
-    bool was_in_last_batch;
+    /* Since when the host waits for another host before its drain, or 0; and how long it has waited
+     * before that. */
+    uint64_t waiting_ms, waited_ms;
 };
 
 struct apply_host {
@@ -77,7 +69,8 @@ struct apply_host {
     bool restarts;   /* the reload of some changed service restarts its program */
     bool runs_setup; /* the plan says that a setup is due on this host */
     uint64_t settle_ms, drain_ms;
-    struct host_drains drains;
+    /* The changed services that take the whole host out of its balancers, as GROUP/SERVICE. */
+    struct texts drained;
     const char *zone;          /* its zone for `spread`, or "" */
     struct host_health health; /* its health when the apply began */
     /* The changed services that were failing before the apply. Their failure with the new version

@@ -1,7 +1,6 @@
 /* Moves an apply through its phases. Whenever no host is at work, go_on checks all steps in their
  * order, and takes the first step that is still needed. So if a host needs a second call, the apply
  * returns to an earlier phase without a special rule. */
-#include "batch_drains.h"
 #include "coordinator_hosts.h"
 #include "wave_plan.h"
 #include "waves.h"
@@ -61,7 +60,6 @@ static bool call_batch(struct coordinator *c, enum apply_phase phase, enum call_
     for (size_t i = 0; i < c->batch.n; i++) {
         turn_call(c, c->batch.hosts[i], role);
     }
-    batch_drains_order(c->all, c->batch);
     c->is_batch_open = true;
     c->is_confirmed = false;
     c->must_recount = turn_needs_confirmations(c) && c->n_recounts < RECOUNTS_MAX;
@@ -74,12 +72,13 @@ static bool call_batch(struct coordinator *c, enum apply_phase phase, enum call_
  * these canaries now. */
 static bool end_batch(struct coordinator *c)
 {
-    uint64_t restart_ms = 0;
+    uint64_t restart_ms = 0, drain_ms = 0;
 
     c->is_batch_open = false;
     for (size_t i = 0; i < c->batch.n; i++) {
         struct apply_host *h = c->batch.hosts[i];
 
+        drain_ms = MAX(drain_ms, MIN(h->turn.waited_ms + h->drain_ms, h->turn.took_ms));
         if (wave_is_paced(h) && h->turn.has_passed) {
             restart_ms = MAX(restart_ms, turn_restart_ms(h));
         }
@@ -93,6 +92,9 @@ static bool end_batch(struct coordinator *c)
         }
     }
     c->back.ms += (int64_t)restart_ms;
+    if (c->waves_began_ms != 0) {
+        c->waves_began_ms += drain_ms;
+    }
     return c->rules.has_gate && c->due.n > 0;
 }
 
@@ -327,7 +329,6 @@ static enum coordinator_work go_back(struct coordinator *c, uint64_t now_ms)
     for (size_t i = 0; i < c->batch.n; i++) {
         turn_call_off(c, c->batch.hosts[i]);
     }
-    batch_drains_order(c->all, c->batch);
     if (c->batch.n > 0) {
         return COORDINATOR_CALL;
     }

@@ -121,7 +121,7 @@ struct coordinator_rules {
     struct amount max_failures;
     uint64_t result_ms;  /* how long to wait for the result of a host, after its `settle` */
     uint64_t silence_ms; /* a running host fails if it does not claim its call in this time */
-    uint64_t waves_ms;   /* the time limit for all waves, without gates and bakes; 0: none */
+    uint64_t waves_ms;   /* the time limit for all waves, without gates, bakes and drains */
     struct texts verified_groups; /* the groups whose services have verify commands */
 };
 

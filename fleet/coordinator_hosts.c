@@ -9,6 +9,7 @@
 #include "coordinator_hosts.h"
 
 #include "confirmation.h"
+#include "drain_rule.h"
 #include "plan_wait.h"
 #include "waves.h"
 
@@ -113,7 +114,7 @@ static uint64_t result_ms(const struct coordinator *c, const struct apply_host *
 {
     const bool is_minor = is_call_excused(h) && !h->runs_setup;
 
-    /* The drain may begin late, and a failure may cause a second drain for the rollback. */
+    /* Open connections may double a drain, and a failure may cause a second for the rollback. */
     return h->settle_ms + 4 * h->drain_ms + (is_minor ? BROKEN_MS : c->rules.result_ms);
 }
 
@@ -124,7 +125,9 @@ static uint64_t back_ms(const struct apply_host *h)
 
 uint64_t turn_restart_ms(const struct apply_host *h)
 {
-    return h->turn.took_ms - MIN(h->turn.took_ms, h->settle_ms) + RESTART_MARGIN_MS;
+    const uint64_t idle_ms = h->settle_ms + h->turn.waited_ms;
+
+    return h->turn.took_ms - MIN(h->turn.took_ms, idle_ms) + RESTART_MARGIN_MS;
 }
 
 /* ---- calls ---- */
@@ -674,6 +677,17 @@ static void take_while_returning(
     }
 }
 
+/* The time in which a host waits for another host does not count against its limits. */
+static void take_wait(struct apply_host *h, const struct call_answer *answer, uint64_t now_ms)
+{
+    const bool waits = answer->wait.host != nullptr && answer->wait.host[0] != '\0';
+
+    if (h->turn.waiting_ms != 0) {
+        h->turn.waited_ms += now_ms - h->turn.waiting_ms;
+    }
+    h->turn.waiting_ms = waits ? now_ms : 0;
+}
+
 void coordinator_take_answer(
     struct coordinator *c, struct apply_host *h, const struct call_answer *answer, uint64_t now_ms)
 {
@@ -681,6 +695,7 @@ void coordinator_take_answer(
         return;
     }
     h->turn.works_again = answer->works_again;
+    take_wait(h, answer, now_ms);
     if (h->turn.state == TURN_RETURNING) {
         take_while_returning(c, h, answer);
         return;
@@ -804,6 +819,20 @@ bool turn_must_withdraw(const struct coordinator *c, const struct apply_host *h,
     return has_waited(h, h->turn.patience_ms, now_ms);
 }
 
+/* A stolen host could say for ever that it waits, so the wait counts only as far as the rule for
+ * drains can make it last. */
+static uint64_t time_for_result_ms(
+    const struct coordinator *c, const struct apply_host *h, uint64_t now_ms)
+{
+    const uint64_t present_ms = h->turn.waiting_ms != 0 ? now_ms - h->turn.waiting_ms : 0;
+    const uint64_t longest_ms = drain_rule_longest_wait_ms(c->all.n, h->drain_ms);
+
+    if (h->drained.n == 0) {
+        return h->turn.patience_ms;
+    }
+    return h->turn.patience_ms + MIN(h->turn.waited_ms + present_ms, longest_ms);
+}
+
 void turn_heed_deadline(struct coordinator *c, struct apply_host *h, uint64_t now_ms)
 {
     const char *late = h->runs_setup && !h->turn.has_passed
@@ -812,7 +841,7 @@ void turn_heed_deadline(struct coordinator *c, struct apply_host *h, uint64_t no
         : "timed out waiting for its result; a command may hang";
     const bool is_paused = h->turn.paused_ms != 0 && now_ms >= h->turn.paused_ms + PAUSE_MS;
 
-    if (!is_at_work(h) || (!is_paused && !has_waited(h, h->turn.patience_ms, now_ms))) {
+    if (!is_at_work(h) || (!is_paused && !has_waited(h, time_for_result_ms(c, h, now_ms), now_ms))) {
         return;
     }
     if (h->turn.state == TURN_RETURNING) {

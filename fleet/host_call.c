@@ -8,7 +8,6 @@ const char *const call_result_names[CALL_RESULTS] = {
     "claimed", "passed", "refused", "unfit", "back", "outdated", "recovered"};
 
 static const char *const role_names[CALL_ROLES] = {"canary", "follower", "witness"};
-static const char *const drain_names[DRAIN_ORDERS] = {"", "later", "skip"};
 static const char *const parting_names[CALL_PARTINGS] = {"", "untouched", "passed", "unproven"};
 
 /* ---- calls ---- */
@@ -30,7 +29,6 @@ struct host_call host_call_parse(struct arena *a, struct bytes text)
     json_auto_t *json = json_of_text(text);
     const json_t *baseline = json_object_get(json, "baseline");
     const int role = names_find(role_names, CALL_ROLES, field_text(a, json, "role"));
-    const int drain = names_find(drain_names, DRAIN_ORDERS, field_text(a, json, "drain"));
 
     return (struct host_call){.plan = field_count(json, "plan"),
         .host = field_text(a, json, "host"),
@@ -54,8 +52,7 @@ struct host_call host_call_parse(struct arena *a, struct bytes text)
         .tested_revision = field_count(json, "tested"),
         .back = {field_count(json, "back_wave"), field_count(json, "back_ms")},
         .round = field_count(json, "round"),
-        .is_called_off = field_flag(json, "called_off"),
-        .drain = drain >= 0 ? (enum drain_order)drain : DRAIN_LEAVES};
+        .is_called_off = field_flag(json, "called_off")};
 }
 
 char *host_call_format(const struct host_call *call)
@@ -88,7 +85,6 @@ char *host_call_format(const struct host_call *call)
     field_set_count(json, "back_ms", call->back.ms);
     field_set_count(json, "round", call->round);
     field_set_flag(json, "called_off", call->is_called_off);
-    field_set_text(json, "drain", drain_names[call->drain]);
     return json_take_text(json);
 }
 
@@ -127,6 +123,7 @@ struct call_answer call_answer_parse(struct arena *a, struct bytes text)
         .setups = field_texts(a, json, "setups"),
         .unproven = read_gaps(a, json, "unproven"),
         .undrained = read_gaps(a, json, "undrained"),
+        .wait = {field_text(a, json, "waits_for"), field_text(a, json, "waits_for_url")},
         .recovered = field_texts(a, json, "recovered"),
         .output = field_bytes(a, json, "output")};
 }
@@ -144,6 +141,8 @@ char *call_answer_format(const struct call_answer *answer)
     field_set_texts(json, "closed_gaps", answer->unproven.closed);
     field_set_texts(json, "undrained", answer->undrained.services);
     field_set_texts(json, "why_undrained", answer->undrained.reasons);
+    field_set_text(json, "waits_for", answer->wait.host);
+    field_set_text(json, "waits_for_url", answer->wait.url);
     if (answer->result > CALL_PASSED) {
         field_set_text(json, "parting", parting_names[answer->parting]);
         field_set_flag(json, "unhealthy", answer->is_unhealthy);

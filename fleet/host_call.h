@@ -7,7 +7,6 @@
 #ifndef DECREE_FLEET_HOST_CALL_H
 #define DECREE_FLEET_HOST_CALL_H
 
-#include "drain_order.h"
 #include "plan_answer.h"
 #include "service_state.h"
 
@@ -60,7 +59,6 @@ struct host_call {
     /* The command changes these while the host holds the version. */
     int64_t round; /* a new number asks the host to verify everything again */
     bool is_called_off;
-    enum drain_order drain;
 };
 
 /* Returns the key of the host's call. The caller frees it, as it does the results of the format
@@ -105,6 +103,12 @@ struct call_gaps {
     struct texts closed;
 };
 
+/* What a host with a drain waits for. Each text is NULL or empty otherwise. */
+struct drain_wait {
+    const char *host; /* must serve before this host leaves its balancers */
+    const char *url;  /* its health URL, which must pass again */
+};
+
 struct call_answer {
     int64_t plan, turn, round;
     enum call_result result; /* an unknown result is a refusal */
@@ -123,6 +127,7 @@ struct call_answer {
     struct texts recovered;
     struct call_gaps unproven;
     struct call_gaps undrained; /* services that have changed without leaving the balancers */
+    struct drain_wait wait;     /* with CALL_CLAIMED */
     struct bytes output;        /* the encrypted output of the failed command; may be empty */
 };
 

@@ -10,6 +10,7 @@
 
 #include "buf.h"
 #include "hazard.h"
+#include "host_absence.h"
 #include "operator_hold.h"
 #include "pin.h"
 #include "reason.h"
@@ -112,6 +113,8 @@ struct host_head {
     /* The last order to pause or unpause; is_set is false once the pause has expired. */
     struct operator_hold pause;
     bool is_pausing; /* the host is paused, but a reload or a rollback is still under way */
+    struct host_absence absence;
+    struct drain_gap drain_gap;
     struct host_setup setup;
     /* Services with a setup that a rollback or a failed apply postponed. */
     struct texts left_setups;

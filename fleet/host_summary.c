@@ -150,8 +150,16 @@ static void scan_record(struct scan *s)
 static bool is_at_rest(const struct host_head *head, struct bytes record)
 {
     static const char unsettled[] = "\"settled\":false";
+    _cleanup_free_ char *own_path = xasprintf("/%s", head->name);
 
-    if (head->pause.is_set || host_count_in(head, SERVICE_OK) != host_count_services(head)) {
+    if (head->pause.is_set || head->absence.state != ABSENCE_NONE) {
+        return false;
+    }
+    /* A reader puts a host's name back only into the lines of its services. */
+    if (strstr(head->drain_gap.reason, own_path) != NULL) {
+        return false;
+    }
+    if (host_count_in(head, SERVICE_OK) != host_count_services(head)) {
         return false;
     }
     return memmem(record.data, record.len, unsettled, strlen(unsettled)) == NULL;

@@ -3,7 +3,7 @@ set(layers haproxy . jobs units)
 decree_library(hooks
     SOURCES argv.c crash_watch.c hook.c installed_proxy.c key_list.c key_memory.c proxy_servers.c manager.c outside.c program.c unit_command.c unit_job.c
         unit_kind.c unit_properties.c
-        master.c master_log.c reload_guard.c apt_locks.c setup.c setup_record.c stale_mount.c subprocess.c unit_bus.c
+        master.c master_log.c open_connections.c reload_guard.c apt_locks.c setup.c setup_record.c stale_mount.c subprocess.c unit_bus.c
         haproxy/haproxy_answers.c haproxy/haproxy_diff.c haproxy/haproxy_entries.c haproxy/haproxy_servers.c
         haproxy/haproxy_socket.c haproxy/haproxy_update.c
         jobs/calendar.c jobs/cron.c jobs/job_path.c jobs/job_shell.c jobs/job_unit.c jobs/shell_traps.c

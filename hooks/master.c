@@ -9,7 +9,9 @@
  * another title. It also replaces a killed worker, so a new process alone is no proof. */
 #include "master.h"
 
+#include <fcntl.h>
 #include <signal.h>
+#include <sys/file.h>
 #include <uv.h>
 
 #include "file.h"
@@ -49,6 +51,11 @@ static const char *field_of(const char *status, const char *label)
     return at != NULL ? at + strlen(label) : "";
 }
 
+static int reload_signal(enum master_kind kind)
+{
+    return kind == MASTER_NGINX ? SIGHUP : SIGUSR2;
+}
+
 static struct process look_at(pid_t pid, enum master_kind kind)
 {
     _cleanup_free_ char *status = read_proc(pid, "status");
@@ -56,7 +63,7 @@ static struct process look_at(pid_t pid, enum master_kind kind)
     const char state = field_of(status, "\nState:\t")[0];
     const uint64_t deferred = strtoull(field_of(status, "\nSigBlk:\t"), NULL, 16) |
         strtoull(field_of(status, "\nShdPnd:\t"), NULL, 16);
-    const int number = kind == MASTER_NGINX ? SIGHUP : SIGUSR2;
+    const int number = reload_signal(kind);
     struct process p = {.lives = strchr("ZX", state) == NULL,
         .sleeps = state == 'S',
         .defers_signal = (deferred >> (number - 1) & 1) != 0};
@@ -284,4 +291,32 @@ enum master_state master_await(const struct master *m)
         uv_sleep(POLL_MS);
     }
     return MASTER_LOADING;
+}
+
+bool master_reload(const struct master *m)
+{
+    return kill(m->pid, reload_signal(m->kind)) == 0;
+}
+
+/* Only the master's user can open this directory. */
+void master_lock(const struct master *m)
+{
+    _cleanup_free_ char *path = xasprintf("/proc/%d/fd", (int)m->pid);
+
+    (void)flock(open(path, O_RDONLY | O_CLOEXEC), LOCK_EX);
+}
+
+bool master_has_old_worker(const struct master *m)
+{
+    for (size_t i = 0; i < m->n_workers; i++) {
+        if (look_at(m->workers[i], m->kind).lives) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void master_deinit(struct master *m)
+{
+    free(m->workers);
 }

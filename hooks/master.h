@@ -38,5 +38,13 @@ bool master_note_workers(struct master *m);
 /* After a reload: waits until the master has taken or rejected it. MASTER_LOADING: it has done
  * neither in two minutes. */
 enum master_state master_await(const struct master *m);
+/* Sends the signal for a reload. Returns false if this process may not. */
+bool master_reload(const struct master *m);
+/* Services may share a master, and each needs a reload of its own. So a helper takes this lock
+ * first. The lock ends with the process. */
+void master_lock(const struct master *m);
+/* Whether any noted worker still lives. */
+bool master_has_old_worker(const struct master *m);
+void master_deinit(struct master *m);
 
 #endif

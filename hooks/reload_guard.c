@@ -5,11 +5,9 @@
  * condition, and may as well replace the master. */
 #include "reload_guard.h"
 
-#include <fcntl.h>
 #include <fnmatch.h>
 #include <signal.h>
 #include <stdio.h>
-#include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <systemd/sd-daemon.h>
@@ -154,18 +152,9 @@ static uint64_t unit_changed_us(const struct proof *p)
     return unit_number(p->unit, OF_UNIT, "StateChangeTimestampMonotonic", 't');
 }
 
-/* Services may share a master, and each needs a reload of its own. Only the master's user can open
- * this directory. The lock ends with the helper. */
-static void lock_master(const struct master *m)
-{
-    _cleanup_free_ char *path = xasprintf("/proc/%d/fd", (int)m->pid);
-
-    (void)flock(open(path, O_RDONLY | O_CLOEXEC), LOCK_EX);
-}
-
 static void begin_proof(struct proof *p)
 {
-    lock_master(&p->master);
+    master_lock(&p->master);
     if (!master_note_workers(&p->master)) {
         return;
     }

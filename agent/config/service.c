@@ -230,6 +230,7 @@ struct service *service_free(struct service *s)
         free(s->overrides);
         free(s->host);
         free(s->order);
+        free(s->health);
         free(s->proxy.pidfile);
         free(s->proxy.socket);
         announce_spec_deinit(&s->announce);

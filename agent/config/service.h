@@ -233,6 +233,7 @@ struct service {
     struct command verify; /* repeated after the reload until it succeeds or timeout_ms is over */
     struct command restart; /* for `decree restart`; it has the timeout of reload */
     struct service_proxy proxy;
+    char *health; /* owned; the option as health_option.h describes it, or NULL */
     struct announce_spec announce;
     struct rollout_policy rollout;
     struct service_delays delays;

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "argv.h"
+#include "health_option.h"
 #include "page_urls.h"
 #include "scope.h"
 #include "service_ini.h"
@@ -429,7 +430,7 @@ static int complete_restart(struct parser *p)
     return 0;
 }
 
-/* No catalog tells such a host that it is the last one, so only the pace keeps hosts in. */
+/* Hosts that leave their balancers cannot all change at once, so such a rollout is a mistake. */
 static int check_drain(struct parser *p)
 {
     const struct rollout_policy rollout = p->s.rollout;
@@ -443,6 +444,26 @@ static int check_drain(struct parser *p)
     return fail(p,
         "drain takes the whole host out, and this rollout would take all hosts out at once; "
         "remove the line rollout, or write rollout = 25%%");
+}
+
+static int check_health(struct parser *p)
+{
+    _cleanup_err_ struct err e = {};
+
+    if (p->s.health == nullptr) {
+        return 0;
+    }
+    if (!service_drains_host(&p->s)) {
+        p->line = p->health_line;
+        return fail(p,
+            "health names the URL that a drain of the whole host makes fail, so it needs drain, "
+            "and no announce");
+    }
+    if (health_option_check(p->s.health, p->s.verify.has_urls, &e) < 0) {
+        p->line = p->health_line;
+        return fail(p, "%s", e.text);
+    }
+    return 0;
 }
 
 static int check_proxy(struct parser *p)
@@ -483,7 +504,7 @@ static int complete(struct parser *p)
         split(p, &p->verify, &s->verify) < 0 || split_own_reloads(p) < 0) {
         return -EINVAL;
     }
-    if (complete_restart(p) < 0 || check_drain(p) < 0 || check_proxy(p) < 0) {
+    if (complete_restart(p) < 0 || check_drain(p) < 0 || check_health(p) < 0 || check_proxy(p) < 0) {
         return -EINVAL;
     }
     if (service_ini_add_generated(p) < 0) {

@@ -66,7 +66,7 @@ struct parser {
     bool has_service;
     bool has_rollout, has_shrink_max;
     bool is_shell;
-    int drain_line, proxy_line;
+    int drain_line, health_line, proxy_line;
     struct command_line check, reload, verify, restart;
     struct hook_keys hook;
     struct strbuf setup;              /* its lines so far */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "drain_rule.h"
 #include "duration.h"
 #include "haproxy_update.h"
 #include "page_urls.h"
@@ -193,13 +194,13 @@ static int set_settle(struct parser *p, const char *value)
 
 static int set_drain(struct parser *p, const char *value)
 {
-    enum { DRAIN_MAX_MINUTES = 60 };
+    constexpr int DRAIN_MAX_MINUTES = DRAIN_MAX_MS / (60 * 1000);
 
     if (set_duration(p, value) < 0) {
         return -EINVAL;
     }
     p->drain_line = p->line;
-    return p->s.announce.drain_ms <= DRAIN_MAX_MINUTES * 60 * 1000
+    return p->s.announce.drain_ms <= DRAIN_MAX_MS
         ? 0
         : fail(p, "drain is at most %d minutes", DRAIN_MAX_MINUTES);
 }
@@ -390,6 +391,14 @@ static int set_instances_min(struct parser *p, const char *value)
     return 0;
 }
 
+static int set_health(struct parser *p, const char *value)
+{
+    p->health_line = p->line;
+    p->s.health = xstrdup(value);
+    (void)service_ini_fill_host(p, &p->s.health);
+    return 0;
+}
+
 static int set_pidfile(struct parser *p, const char *value)
 {
     if (value[0] != '/') {
@@ -483,6 +492,7 @@ static const struct row rows[] = {
     {"announce_check", SERVICE, set_announce, ANNOUNCE_CHECK},
     {"announce_interval", SERVICE, set_announce, ANNOUNCE_INTERVAL},
     {"drain", SERVICE, set_drain, AT(s.announce.drain_ms)},
+    {"health", SERVICE, set_health, 0},
     {"src", ANY_FILE | TREE | UNIT, service_ini_set_src, 0},
     {"copy", PLAIN | UNIT, service_ini_set_copy, 0},
     {"link", PLAIN, service_ini_set_link, 0},
@@ -545,7 +555,7 @@ static bool takes_text(const struct row *row)
 {
     static int (*const setters[])(struct parser *p, const char *value) = {set_scopes, set_keys,
         service_ini_set_src, service_ini_set_copy, service_ini_set_link, service_ini_set_dest,
-        set_each, set_prefix, set_when, set_pidfile, set_update, service_ini_set_instances};
+        set_each, set_prefix, set_when, set_health, set_pidfile, set_update, service_ini_set_instances};
 
     for (size_t i = 0; i < ARRAY_SIZE(setters); i++) {
         if (row->set == setters[i]) {

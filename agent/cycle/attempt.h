@@ -82,6 +82,7 @@ enum attempt_state {
     ATTEMPT_CONFIRMING, /* the announced instance must pass again */
     ATTEMPT_PAUSING,    /* between two tries of verify */
     ATTEMPT_SETTLING,   /* between the first success and the second verify */
+    ATTEMPT_RETURNING,  /* the drain has ended, and the health URL must pass again */
     ATTEMPT_DIAGNOSING, /* the reload fails with new and previous files; verify tests the service */
     ATTEMPT_ACCEPTING,
     ATTEMPT_RESTORING,

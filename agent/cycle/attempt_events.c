@@ -89,6 +89,9 @@ static void after_work(const struct attempt_step *s)
     case ATTEMPT_CONFIRMING:
         attempt_after_verify(s);
         break;
+    case ATTEMPT_RETURNING:
+        attempt_after_return(s);
+        break;
     case ATTEMPT_DIAGNOSING:
         a->health = e->ok && !e->command.found_stopped ? HEALTH_CANNOT_RELOAD : a->health;
         attempt_conclude_down(s);
@@ -131,7 +134,7 @@ static void after_work(const struct attempt_step *s)
 static void on_stop(const struct attempt_step *s)
 {
     const unsigned canceled = IN(STOPPING_UNITS) | IN(CHECKING) | IN(CONTROLLING) | IN(SAMPLING) |
-        IN(BASELINE) | IN(DRAINING) | IN(VERIFYING) | IN(CONFIRMING) | IN(DIAGNOSING);
+        IN(BASELINE) | IN(DRAINING) | IN(VERIFYING) | IN(CONFIRMING) | IN(RETURNING) | IN(DIAGNOSING);
     enum attempt_state state = s->a->state;
 
     if ((canceled >> state & 1) != 0) {

@@ -53,6 +53,7 @@ bool attempt_fails_judge(const struct attempt_step *s, enum sign_id id);
 void attempt_stop_verifying(const struct attempt_step *s);
 void attempt_verify(const struct attempt_step *s);
 void attempt_after_verify(const struct attempt_step *s);
+void attempt_after_return(const struct attempt_step *s);
 
 /* ---- attempt_reload.c ---- */
 

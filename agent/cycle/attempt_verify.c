@@ -94,13 +94,36 @@ static uint64_t time_to_second_verify_ms(const struct attempt_step *s)
     return has_test(s) && !a->is_live_only ? s->facts->second_verify_ms : 0;
 }
 
+/* Files that break the health URL would keep each host out of its balancers. So they can still be
+ * rolled back until the host has returned. */
+static void after_last_success(const struct attempt_step *s)
+{
+    const struct attempt *a = s->a;
+
+    if (s->facts->checks_return && a->files == FILES_NEW && a->stop == STOP_NONE) {
+        attempt_move(s, ATTEMPT_RETURNING, WORK_RETURN);
+    } else {
+        attempt_conclude_working(s);
+    }
+}
+
+void attempt_after_return(const struct attempt_step *s)
+{
+    if (s->event->ok || s->a->stop != STOP_NONE) {
+        attempt_conclude_working(s);
+        return;
+    }
+    attempt_keep_failure(s, SERVICE_VERIFY_FAILED);
+    attempt_conclude_failing(s, true);
+}
+
 static void after_success(const struct attempt_step *s)
 {
     struct attempt *a = s->a;
     const uint64_t ms = time_to_second_verify_ms(s);
 
     if (ms == 0) {
-        attempt_conclude_working(s);
+        after_last_success(s);
         return;
     }
     a->verify.is_second = true;

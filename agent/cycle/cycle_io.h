@@ -43,8 +43,11 @@ struct cycle_facts {
 
     /* These members describe the definition in use. */
     bool has_check, has_reload, has_verify, has_instance, has_live_keys;
-    bool has_pages;    /* verify has URLs, which are compared with their answers before the swap */
-    bool drains;       /* the host leaves its load balancers before a reload */
+    bool has_pages; /* verify has URLs, which are compared with their answers before the swap */
+    bool drains;    /* the host leaves its load balancers before a reload */
+    /* The change ends only when the host is back in its balancers. In a turn, the turn sees to it.
+     */
+    bool checks_return;
     bool hides_causes; /* causes may quote a command's output, so other hosts must not see them */
     uint64_t verify_timeout_ms;
     /* The wait before the second verify if other hosts wait for the result of this host. If it is
@@ -237,6 +240,7 @@ enum cycle_work {
     WORK_DRAIN, /* leaves the load balancers; ends at once if the host left long enough ago */
     WORK_YIELD, /* waits for other services that still write files; the timer may end it too */
     WORK_RELOAD,
+    WORK_RETURN, /* ends the drain; fails if the health URL does not pass again */
     WORK_ACCEPT, /* this work and the next four are the calls of change.h */
     WORK_KEEP,
     WORK_RESTORE,

@@ -44,7 +44,6 @@ void drain_ledger_claim(struct drain_ledger *l, struct drain_claim claim_consume
 static void claim_deinit(struct drain_claim *claim)
 {
     free(claim->service);
-    free(claim->why_skipped);
     str_list_deinit(&claim->exits);
 }
 
@@ -60,6 +59,35 @@ void drain_ledger_end(struct drain_ledger *l, struct drain_claimant who)
         }
     }
     l->n_claims = n_kept;
+}
+
+struct host_claim drain_ledger_host_claim(const struct drain_ledger *l, const char **ret_service)
+{
+    struct host_claim all = {};
+
+    *ret_service = nullptr;
+    for (size_t i = 0; i < l->n_claims; i++) {
+        const struct host_claim *one = &l->claims[i].host;
+
+        if (one->exists && !all.exists) {
+            *ret_service = l->claims[i].service;
+        }
+        all = (struct host_claim){.exists = all.exists || one->exists,
+            .is_forced = all.is_forced || one->is_forced,
+            .may_restart = all.may_restart || one->may_restart,
+            .wait_ms = MAX(all.wait_ms, one->wait_ms)};
+    }
+    return all;
+}
+
+bool drain_ledger_takes_host(const struct drain_ledger *l, struct drain_claimant who)
+{
+    for (size_t i = 0; i < l->n_claims; i++) {
+        if (belongs_to(&l->claims[i], who) && l->claims[i].host.exists) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- exits ---- */
@@ -88,12 +116,12 @@ char *drain_ledger_next_to_return(struct drain_ledger *l)
     return NULL;
 }
 
-char *drain_ledger_next_to_leave(struct drain_ledger *l, uint64_t now_ms)
+char *drain_ledger_next_to_leave(struct drain_ledger *l)
 {
     for (size_t k = 0; k < l->n_claims; k++) {
         const struct drain_claim *claim = &l->claims[k];
 
-        for (size_t i = 0; i < claim->exits.n && now_ms >= claim->leave_at_ms; i++) {
+        for (size_t i = 0; i < claim->exits.n; i++) {
             const char *name = claim->exits.items[i];
 
             if (find_exit(l, name) == NULL) {
@@ -162,11 +190,9 @@ uint64_t drain_ledger_deadline_ms(const struct drain_ledger *l, uint64_t now_ms)
     uint64_t next_ms = unknown_ms;
 
     for (size_t i = 0; i < l->n_claims; i++) {
-        const uint64_t times_ms[] = {l->claims[i].leave_at_ms, end_of_wait_ms(l, &l->claims[i])};
+        const uint64_t end_ms = end_of_wait_ms(l, &l->claims[i]);
 
-        for (size_t k = 0; k < ARRAY_SIZE(times_ms); k++) {
-            next_ms = times_ms[k] > now_ms ? MIN(next_ms, times_ms[k]) : next_ms;
-        }
+        next_ms = end_ms > now_ms ? MIN(next_ms, end_ms) : next_ms;
     }
     return next_ms != unknown_ms ? next_ms : 0;
 }
@@ -180,7 +206,7 @@ const char *drain_ledger_why_skipped(const struct drain_ledger *l, const struct 
             return x->why_stays;
         }
     }
-    return claim->why_skipped;
+    return NULL;
 }
 
 void drain_ledger_deinit(struct drain_ledger *l)

@@ -2,8 +2,8 @@
  * Pure: drains.c does the work.
  *
  * Several services may share an instance, such as nginx and the application behind it. So each
- * service claims the exits that it needs. An exit is an instance in the catalog, or the file that
- * takes the whole host out.
+ * service claims the exits that it needs. An exit is an instance in the catalog. A claim of the
+ * whole host gets its exits only when the host may leave (host_exit.h).
  *
  *   1. An exit is out from its first claim until its last claim has ended.
  *   2. Each service waits for its own time, counted from the moment at which the exit went out.
@@ -16,6 +16,7 @@
 
 #include <stdint.h>
 
+#include "host_exit.h"
 #include "str_list.h"
 
 /* A claim of a turn lasts until the turn has passed. Any other claim ends with its change. */
@@ -28,9 +29,9 @@ struct drain_claim {
     char *service; /* owned */
     bool is_of_turn;
     struct str_list exits;
-    uint64_t leave_at_ms; /* the exits stay in until then */
     uint64_t wait_ms;
-    char *why_skipped; /* owned; NULL unless the claim has got no exit at all */
+    struct host_claim host; /* it exists if the claim takes the whole host out */
+    bool lacks_exits;       /* such a claim has yet to get the instances of the host */
 };
 
 enum exit_state { EXIT_LEAVING, EXIT_OUT, EXIT_IDLE, EXIT_STAYS };
@@ -60,10 +61,16 @@ void drain_ledger_claim(struct drain_ledger *l, struct drain_claim claim_consume
 /* A service of NULL stands for all services. */
 void drain_ledger_end(struct drain_ledger *l, struct drain_claimant who);
 
+/* Returns all claims of the whole host as one, and sets *ret_service to the first of their
+ * services, or to NULL. */
+struct host_claim drain_ledger_host_claim(const struct drain_ledger *l, const char **ret_service);
+/* Returns whether this service, or any service for NULL, claims the whole host. */
+bool drain_ledger_takes_host(const struct drain_ledger *l, struct drain_claimant who);
+
 /* Call both after all news, each until it returns NULL. The name is the caller's. An exit that must
  * leave needs a later drain_ledger_settle. */
 char *drain_ledger_next_to_return(struct drain_ledger *l);
-char *drain_ledger_next_to_leave(struct drain_ledger *l, uint64_t now_ms);
+char *drain_ledger_next_to_leave(struct drain_ledger *l);
 /* Copies result.why_stays, and ignores result.name. */
 void drain_ledger_settle(struct drain_ledger *l, const char *name, struct drain_exit result);
 

@@ -1,33 +1,24 @@
-/* Each call ends with `step`, which does the work that the ledger asks for. An exit is named by the
- * key of its instance, or by HOST_EXIT for the file. */
+/* Does the work that the ledger asks for. An exit is named by the key of its instance. The claims of
+ * the whole host go on to host_drain.c. */
 #include "drains.h"
-
-#include <errno.h>
-#include <fcntl.h>
-#include <libgen.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "clock.h"
 #include "farewell.h"
-#include "file.h"
 #include "list.h"
 #include "log.h"
 
-#define HOST_EXIT ""
-
-enum { FILE_MODE = 0644, DIRECTORY_MODE = 0755 }; /* the web server has another user */
-
 struct drains {
     struct announcer *announcer;
-    const char *file;
     void (*on_news)(void *data);
     void *data;
 
     struct drain_ledger ledger;
-    struct list leaving; /* owned */
+    struct host_drain *host; /* owned; NULL without a drain's file */
+    struct list leaving;     /* owned */
     uv_timer_t timer;
-    bool has_file, is_stopping;
+    bool is_stopping;
+    struct drain_gap gap;
+    struct arena gap_memory;
 };
 
 struct leaving {
@@ -41,12 +32,10 @@ static void step(struct drains *d);
 
 static void settle(struct drains *d, const char *name, const char *why_stays)
 {
-    const char *subject = name[0] != '\0' ? name : "this host";
-
     if (why_stays != NULL) {
-        log_warn("does not drain %s: %s", subject, why_stays);
+        log_warn("does not drain %s: %s", name, why_stays);
     } else {
-        log_info("drains %s", subject);
+        log_info("drains %s", name);
     }
     drain_ledger_settle(&d->ledger, name,
         (struct drain_exit){.state = why_stays != NULL ? EXIT_STAYS : EXIT_OUT,
@@ -54,46 +43,43 @@ static void settle(struct drains *d, const char *name, const char *why_stays)
             .why_stays = (char *)why_stays});
 }
 
-/* ---- the file ---- */
+/* ---- the whole host ---- */
 
-void drains_remove_file(const char *file)
+static void tell_host(const struct drains *d)
 {
-    if (file != NULL && access(file, F_OK) == 0 && unlink(file) < 0) {
-        log_error("cannot remove %s, so this host stays drained: %s", file, strerror(errno));
+    const char *service = nullptr;
+    const struct host_claim claim = drain_ledger_host_claim(&d->ledger, &service);
+
+    host_drain_claim(d->host, claim, service);
+}
+
+/* The instances of a host leave together with it. */
+static void follow_host(struct drains *d)
+{
+    const bool has_file = host_drain_has_file(d->host);
+
+    if (has_file != announcer_suspends_checks(d->announcer)) {
+        announcer_suspend_checks(d->announcer, has_file);
+    }
+    if (host_drain_exit(d->host)->phase < DRAIN_DRAINING || !has_file) {
+        return;
+    }
+    for (size_t i = 0; i < d->ledger.n_claims; i++) {
+        struct drain_claim *claim = &d->ledger.claims[i];
+
+        if (claim->lacks_exits) {
+            claim->lacks_exits = false;
+            announcer_list_keys(d->announcer, nullptr, &claim->exits);
+        }
     }
 }
 
-static int create_file(const char *file)
+static void on_host_news(void *data)
 {
-    _cleanup_free_ char *copy = xstrdup(file);
-    _cleanup_close_ int fd = -1;
+    struct drains *d = data;
 
-    (void)mkdir(dirname(copy), DIRECTORY_MODE);
-    fd = open(file, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, FILE_MODE);
-    return fd >= 0 ? 0 : -errno;
-}
-
-static void take_host_out(struct drains *d)
-{
-    const int rc = create_file(d->file);
-    _cleanup_free_ char *why =
-        rc < 0 ? xasprintf("cannot create %s: %s", d->file, strerror(-rc)) : NULL;
-
-    d->has_file = rc == 0;
-    if (d->has_file) {
-        announcer_suspend_checks(d->announcer, true);
-    }
-    settle(d, HOST_EXIT, why);
-}
-
-static void bring_host_back(struct drains *d)
-{
-    if (d->has_file) {
-        d->has_file = false;
-        drains_remove_file(d->file);
-        announcer_suspend_checks(d->announcer, false);
-        log_info("ends the drain of this host");
-    }
+    step(d);
+    d->on_news(d->data);
 }
 
 /* ---- instances ---- */
@@ -161,19 +147,14 @@ static void step(struct drains *d)
     const uint64_t now_ms = clock_boot_ms();
     uint64_t deadline_ms;
 
-    for (char *name; (name = drain_ledger_next_to_return(&d->ledger)) != NULL; free(name)) {
-        if (strcmp(name, HOST_EXIT) == 0) {
-            bring_host_back(d);
-        } else {
-            bring_instance_back(d, name);
-        }
+    if (d->host != nullptr) {
+        follow_host(d);
     }
-    for (char *name; (name = drain_ledger_next_to_leave(&d->ledger, now_ms)) != NULL; free(name)) {
-        if (strcmp(name, HOST_EXIT) == 0) {
-            take_host_out(d);
-        } else {
-            take_instance_out(d, name);
-        }
+    for (char *name; (name = drain_ledger_next_to_return(&d->ledger)) != NULL; free(name)) {
+        bring_instance_back(d, name);
+    }
+    for (char *name; (name = drain_ledger_next_to_leave(&d->ledger)) != NULL; free(name)) {
+        take_instance_out(d, name);
     }
     /* A running timer may be due, and its news must not get lost. */
     deadline_ms = drain_ledger_deadline_ms(&d->ledger, now_ms);
@@ -187,20 +168,6 @@ static void step(struct drains *d)
     }
 }
 
-static void claim_host(const struct drains *d, enum drain_order order, struct drain_claim *claim)
-{
-    if (order == DRAIN_STAYS) {
-        claim->why_skipped = xstrdup(DRAIN_LAST_HOST_TEXT);
-        log_info("does not drain this host: %s service=%s", claim->why_skipped, claim->service);
-        return;
-    }
-    if (order == DRAIN_LEAVES_LATER) {
-        claim->leave_at_ms = clock_boot_ms() + claim->wait_ms;
-    }
-    str_list_put(&claim->exits, HOST_EXIT);
-    announcer_list_keys(d->announcer, NULL, &claim->exits);
-}
-
 void drains_claim(struct drains *d, const struct drain_wish *wish)
 {
     struct drain_claim claim = {.is_of_turn = wish->who.is_of_turn, .wait_ms = wish->wait_ms};
@@ -209,38 +176,131 @@ void drains_claim(struct drains *d, const struct drain_wish *wish)
         return;
     }
     claim.service = xstrdup(wish->who.service);
-    if (wish->takes_host && d->file != NULL) {
-        claim_host(d, wish->order, &claim);
+    if (wish->takes_host && d->host != nullptr) {
+        claim.host = (struct host_claim){true, wish->is_forced, wish->may_restart, wish->wait_ms};
+        claim.lacks_exits = !wish->is_forced;
     } else if (wish->instance != NULL) {
         announcer_list_keys(d->announcer, wish->instance, &claim.exits);
     }
     drain_ledger_claim(&d->ledger, claim);
+    if (claim.host.exists) {
+        tell_host(d);
+    }
     step(d);
+}
+
+static bool waits_for_host(const struct drains *d, struct drain_claimant who)
+{
+    return drain_ledger_takes_host(&d->ledger, who) &&
+        !host_exit_is_ready(host_drain_exit(d->host));
 }
 
 bool drains_wait(const struct drains *d, struct drain_claimant who)
 {
-    return d != NULL && !d->is_stopping && drain_ledger_waits(&d->ledger, who, clock_boot_ms());
+    if (d == nullptr || d->is_stopping) {
+        return false;
+    }
+    return waits_for_host(d, who) || drain_ledger_waits(&d->ledger, who, clock_boot_ms());
+}
+
+/* Nobody knows when a host may leave, so until then its whole drain is left. */
+static uint64_t host_left_ms(const struct drains *d, uint64_t now_ms)
+{
+    const char *service = nullptr;
+    const struct host_claim claim = drain_ledger_host_claim(&d->ledger, &service);
+
+    if (!claim.exists || host_exit_is_ready(host_drain_exit(d->host))) {
+        return 0;
+    }
+    const struct host_exit *x = host_drain_exit(d->host);
+    const uint64_t end_ms = x->left_ms + claim.wait_ms;
+
+    return x->phase == DRAIN_DRAINING && now_ms < end_ms ? end_ms - now_ms : claim.wait_ms;
 }
 
 uint64_t drains_left_ms(const struct drains *d)
 {
-    return d != NULL && !d->is_stopping ? drain_ledger_left_ms(&d->ledger, clock_boot_ms()) : 0;
+    const uint64_t now_ms = clock_boot_ms();
+
+    if (d == nullptr || d->is_stopping) {
+        return 0;
+    }
+    return MAX(drain_ledger_left_ms(&d->ledger, now_ms), host_left_ms(d, now_ms));
 }
 
-void drains_end(struct drains *d, struct drain_claimant who)
+bool drains_end(struct drains *d, struct drain_claimant who)
 {
-    if (d != NULL && drain_ledger_find(&d->ledger, who) != NULL) {
-        drain_ledger_end(&d->ledger, who);
-        step(d);
+    if (d == nullptr || drain_ledger_find(&d->ledger, who) == nullptr) {
+        return false;
     }
+    const bool takes_host = drain_ledger_takes_host(&d->ledger, who);
+
+    drain_ledger_end(&d->ledger, who);
+    if (takes_host) {
+        tell_host(d);
+    }
+    step(d);
+    return takes_host && drains_are_returning(d);
+}
+
+bool drains_are_returning(const struct drains *d)
+{
+    return !d->is_stopping && host_drain_exit(d->host)->phase == DRAIN_RETURNING;
 }
 
 const char *drains_why_skipped(const struct drains *d, struct drain_claimant who)
 {
     const struct drain_claim *claim = d != NULL ? drain_ledger_find(&d->ledger, who) : NULL;
 
-    return claim != NULL ? drain_ledger_why_skipped(&d->ledger, claim) : NULL;
+    if (claim == nullptr) {
+        return nullptr;
+    }
+    if (claim->host.exists && host_drain_why_stays(d->host) != nullptr) {
+        return host_drain_why_stays(d->host);
+    }
+    return drain_ledger_why_skipped(&d->ledger, claim);
+}
+
+void drains_note_gap(struct drains *d, struct drain_claimant who, int64_t revision)
+{
+    const struct host_drain *host = drains_claimed_host(d, who);
+    struct call_gaps gaps = {};
+
+    if (host == nullptr) {
+        return;
+    }
+    arena_deinit(&d->gap_memory);
+    d->gap = (struct drain_gap){};
+    if (host_drain_why_stays(host) != nullptr) {
+        _cleanup_free_ char *reason = xasprintf(DRAIN_SKIPPED_FORMAT, host_drain_why_stays(host));
+
+        texts_add(&d->gap_memory, &gaps.services, drain_ledger_find(&d->ledger, who)->service);
+        texts_add(&d->gap_memory, &gaps.reasons, reason);
+    }
+    host_drain_list_gaps(host, &d->gap_memory, &gaps);
+    if (gaps.reasons.n > 0) {
+        d->gap = (struct drain_gap){gaps.services.items[0], gaps.reasons.items[0], revision};
+    }
+}
+
+struct drain_gap drains_gap(const struct drains *d)
+{
+    return d != nullptr ? d->gap : (struct drain_gap){};
+}
+
+struct host_absence drains_absence(const struct drains *d)
+{
+    return drains_host(d) != nullptr ? host_drain_absence(d->host) : (struct host_absence){};
+}
+
+struct host_drain *drains_host(const struct drains *d)
+{
+    return d != nullptr ? d->host : nullptr;
+}
+
+struct host_drain *drains_claimed_host(const struct drains *d, struct drain_claimant who)
+{
+    return d != nullptr && drain_ledger_takes_host(&d->ledger, who) ? d->host : nullptr;
 }
 
 void drains_stop(struct drains *d)
@@ -253,12 +313,15 @@ void drains_stop(struct drains *d)
 
 /* ---- life ---- */
 
-struct drains *drains_new(
-    struct announcer *announcer, const char *file, void (*on_news)(void *data), void *data)
+struct drains *drains_new(struct announcer *announcer, const struct host_drain_env *host,
+    void (*on_news)(void *data), void *data)
 {
     struct drains *d = xmalloc(sizeof(*d));
 
-    *d = (struct drains){.announcer = announcer, .file = file, .on_news = on_news, .data = data};
+    *d = (struct drains){.announcer = announcer, .on_news = on_news, .data = data};
+    if (host->file != nullptr) {
+        d->host = host_drain_new(host, on_host_news, d);
+    }
     list_init(&d->leaving);
     (void)uv_timer_init(announcer_loop(announcer), &d->timer);
     d->timer.data = d;
@@ -278,10 +341,9 @@ struct drains *drains_free(struct drains *d)
     list_for_each_safe (it, &d->leaving) {
         leaving_free(list_entry(it, struct leaving, link));
     }
-    if (d->has_file) {
-        drains_remove_file(d->file);
-    }
+    d->host = host_drain_free(d->host);
     drain_ledger_deinit(&d->ledger);
+    arena_deinit(&d->gap_memory);
     uv_close((uv_handle_t *)&d->timer, on_closed);
     return NULL;
 }

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 
+#include "drain_file.h"
 #include "argv.h"
 #include "change_edits.h"
 #include "change_hazards.h"
@@ -359,8 +360,28 @@ static bool changes_value_of_urls(const struct plan_service *t)
 
 static bool is_live(const struct plan_service *t);
 
+/* A rollback goes on without its drain, since it is urgent. */
+static bool cannot_drain(struct plan_service *t)
+{
+    const bool drains = service_drains_host(t->s) && t->env.drain_file != nullptr;
+
+    if (!drains || !t->is_concerned || t->env.is_retired || t->question.is_revert) {
+        return false;
+    }
+    if (drain_file_try(t->env.drain_file, &t->error) == 0) {
+        return false;
+    }
+    err_prefix(&t->error,
+        "the host cannot leave its balancers; let its agent write there, or set drain-file");
+    return true;
+}
+
 static void compare(struct plan_service *t)
 {
+    if (cannot_drain(t)) {
+        finish(t, PLAN_REFUSED, t->error.text);
+        return;
+    }
     for (size_t i = 0; i < t->rendered.n; i++) {
         if (t->rendered.files[i].error != NULL) {
             finish(t, PLAN_REFUSED, t->rendered.files[i].error);

@@ -19,6 +19,7 @@ struct readset;
 struct plan_service_env {
     struct service_command command; /* with its given fields */
     const struct state_dir *dir;
+    const char *drain_file; /* or NULL */
     /* Borrowed until done, or until the cancel. */
     const struct mirror *values; /* with the proposed values */
     const struct tree *changed;  /* their keys */

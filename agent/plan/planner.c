@@ -347,6 +347,7 @@ static struct plan_service_env env_of(struct planner *p, const struct proposed_s
     const struct service_entry *e = service_set_find(set, x->s->name);
     struct plan_service_env env = {.command = set->runners.command,
         .dir = set->runners.dir,
+        .drain_file = set->o->drain_file,
         .values = r->proposal->values,
         .changed = &r->proposal->changed,
         .paths = r->proposal->paths,
@@ -426,7 +427,11 @@ static bool try_next(struct planner *p, const char *host)
     while (r->n_tried < r->proposal->n) {
         const struct proposed_service *x = &r->proposal->services[r->n_tried++];
         struct plan_service_env env = env_of(p, x);
+        struct host_drain *drain = drains_host(p->env.set->runners.drains);
 
+        if (drain != nullptr && x->is_new) {
+            host_drain_expect(drain, x->s);
+        }
         if (!needs_try(&env, x->s)) {
             continue;
         }

@@ -359,6 +359,8 @@ char *host_status_describe(
             .has_failed_version = has_failed,
             .pause = pause->order,
             .is_pausing = pause->is_pausing,
+            .absence = drains_absence(set->runners.drains),
+            .drain_gap = drains_gap(set->runners.drains),
             .setup = {setup->service, log, setup->since_ms, setup->group},
             .left_setups = {(char *const *)left.items, left.n},
             .hazards = list_exposures(set, &memory)});

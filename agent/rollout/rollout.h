@@ -88,8 +88,6 @@ void rollout_note_change(struct rollout *r, int64_t revision);
 
 /* Whether other hosts may wait for this host. */
 bool rollout_is_awaited(const struct rollout *r);
-/* Whether its present change may take the host out of its balancers. */
-enum drain_order rollout_drain_order(const struct rollout *r);
 /* Why the host takes changes without a turn, or NULL. */
 const char *rollout_denial(const struct rollout *r);
 

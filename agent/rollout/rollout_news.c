@@ -71,11 +71,6 @@ bool rollout_is_awaited(const struct rollout *r)
     return rollout_host_is_awaited(&r->reading.view, &r->host, r->s->group != NULL);
 }
 
-enum drain_order rollout_drain_order(const struct rollout *r)
-{
-    return rollout_decide_drain(&r->reading.view, &r->host);
-}
-
 const char *rollout_denial(const struct rollout *r)
 {
     return r->denial;

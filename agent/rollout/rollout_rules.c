@@ -296,14 +296,3 @@ struct rollout_step rollout_decide(const struct rollout_view *v, const struct ro
     }
     return s;
 }
-
-/* Without a slot, all hosts may be changing at this moment. The hosts of the previous slots may
- * have returned only just now. */
-enum drain_order rollout_decide_drain(const struct rollout_view *v, const struct rollout_host *h)
-{
-    if (!v->own.has_slot) {
-        return DRAIN_STAYS;
-    }
-    return drain_order_of((size_t)MAX(v->n_listed - v->n_slots, INT64_C(0)),
-        (size_t)width(v, rollout_host_policy(h)));
-}

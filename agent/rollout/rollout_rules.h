@@ -18,7 +18,6 @@
 #ifndef DECREE_AGENT_ROLLOUT_RULES_H
 #define DECREE_AGENT_ROLLOUT_RULES_H
 
-#include "drain_order.h"
 #include "rollout_change.h"
 #include "rollout_policy.h"
 #include "rollout_record.h"
@@ -173,8 +172,6 @@ void rollout_verdict_told(struct rollout_host *h);
  * hold of the former group, if any. It comes before all other steps, and needs h->newest. */
 struct rollout_step rollout_inherit(const struct rollout_view *v, const struct rollout_host *h,
     const struct rollout_record *former);
-/* For a host that has got ROLLOUT_GO. */
-enum drain_order rollout_decide_drain(const struct rollout_view *v, const struct rollout_host *h);
 bool rollout_step_writes(const struct rollout_step *s, const struct rollout_view *v);
 bool rollout_turn_is_own(const struct rollout_turn *t, const struct rollout_host *h);
 

@@ -62,7 +62,7 @@ static void end(struct runner *r)
 
 static void release(struct runner *r)
 {
-    drains_end(r->env->drains, (struct drain_claimant){r->s->name, .is_of_turn = false});
+    (void)runner_end_drain(r);
     str_list_deinit(&r->units.spared);
     r->units.spared = (struct str_list){0};
     r->setup.is_waiting = false;
@@ -116,7 +116,9 @@ static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
         r->checks.awaits_step = false;
         return true;
     }
-    return r->cycle.attempt.state == ATTEMPT_DRAINING || instance_check_cancel(&r->instance);
+    const enum attempt_state state = r->cycle.attempt.state;
+
+    return state == ATTEMPT_DRAINING || state == ATTEMPT_RETURNING || instance_check_cancel(&r->instance);
 }
 
 /* Starts the work of an action. Returns true if the work has ended at once, with its event in
@@ -151,6 +153,8 @@ static bool work(struct runner *r, const struct cycle_action *a, struct cycle_ev
     case WORK_DRAIN:
         runner_claim_drain(r);
         return !runner_awaits_drain(r);
+    case WORK_RETURN:
+        return ret->ok = !runner_end_drain(r);
     case WORK_YIELD:
         return !r->env->others_write(r->data);
     case WORK_RELOAD:
@@ -313,6 +317,8 @@ void runner_go_on(struct runner *r)
 
     if (has_yielded || has_drained) {
         runner_take_kind(r, EVENT_DONE);
+    } else if (state == ATTEMPT_RETURNING && !drains_are_returning(r->env->drains)) {
+        runner_take(r, runner_return_event(r));
     }
 }
 

@@ -39,7 +39,7 @@ struct runner_env {
     struct v3_http *http;        /* for the URLs of verify */
     struct announcer *announcer; /* or NULL */
     struct drains *drains;       /* NULL without an announcer */
-    enum drain_order turn_drain; /* whether to drain, as the call of the current turn says */
+    bool is_turn_forced;         /* the current turn takes a rollback with --write-first */
     struct setups *setups;       /* NULL: no setup runs */
     bool repairs_drift; /* all services repair edited files, whatever their definitions say */
     bool is_once;       /* values do not change during this run */

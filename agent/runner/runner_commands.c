@@ -1,4 +1,4 @@
-/* Drains a service, and runs its health tests: verify, and the check of its announced instance.
+/* Runs the health tests of a service: verify, and the check of its announced instance.
  * The monitor's tests run beside the cycle, and are canceled when a change needs to run alone. */
 #include "log.h"
 #include "runner_impl.h"
@@ -43,40 +43,6 @@ static bool tries_other_verify(
         runner_note_excused(r, "verify has failed, but the verify of the version before passes");
     }
     return false;
-}
-
-/* ---- the drain ---- */
-
-static struct drain_claimant claimant_of(const struct runner *r)
-{
-    return (struct drain_claimant){r->s->name, .is_of_turn = runner_has_terms(r)};
-}
-
-static enum drain_order drain_order(const struct runner *r)
-{
-    if (runner_has_terms(r)) {
-        return r->env->turn_drain;
-    }
-    return r->rollout != NULL ? rollout_drain_order(r->rollout) : DRAIN_STAYS;
-}
-
-void runner_claim_drain(struct runner *r)
-{
-    const struct service *announced = r->env->announced(r->data);
-
-    if (runner_facts(r).drains) {
-        drains_claim(r->env->drains,
-            &(struct drain_wish){.who = claimant_of(r),
-                .wait_ms = r->s->announce.drain_ms,
-                .takes_host = service_drains_host(r->s),
-                .order = drain_order(r),
-                .instance = announced != NULL ? &announced->announce : NULL});
-    }
-}
-
-bool runner_awaits_drain(const struct runner *r)
-{
-    return drains_wait(r->env->drains, claimant_of(r));
 }
 
 /* ---- the health tests of a change ---- */

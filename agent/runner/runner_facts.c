@@ -46,6 +46,7 @@ static struct cycle_facts facts_by_store(const struct runner *r)
     if (r->cycle.values.wish.is_revert) {
         f.settle_ms = 0;
     }
+    f.checks_return = f.drains && service_drains_host(r->s) && !r->cycle.values.wish.is_revert;
     /* As in consul-template, the first files of a service are written without the quiet time. */
     if (env->is_once || (r->feed.s->is_confd && r->times.file_changed_ms == 0)) {
         f.quiet_min_ms = 0;

@@ -288,7 +288,6 @@ bool runner_check(struct runner *r, struct cycle_event *ret);
 
 void runner_init_commands(struct runner *r);
 struct cycle_event runner_command_event(const struct service_command *c);
-bool runner_awaits_drain(const struct runner *r);
 /* Starts WORK_VERIFY, WORK_STOP_UNITS or WORK_SWAP, after canceling a running verify of the
  * monitor. */
 void runner_start_alone(struct runner *r, const struct cycle_action *a);
@@ -300,6 +299,8 @@ void runner_start_sign(struct runner *r);
  * monitor. */
 void runner_ask_pages(struct runner *r, struct service_command *c, const struct service *s,
     uint64_t timeout_ms, void (*done)(struct service_command *c));
+/* Returns the first URL of verify with its values, which the caller frees; or NULL. */
+char *runner_first_page(struct runner *r);
 void runner_deinit_pages(struct runner *r);
 
 /* ---- runner_reloads.c ---- */
@@ -339,5 +340,13 @@ void runner_start_unit_test(
     struct runner *r, const struct service *s, void (*done)(struct service_command *c));
 void runner_end_unit_test(struct runner *r);
 void runner_deinit_units(struct runner *r);
+
+/* ---- runner_drain.c ---- */
+
+bool runner_awaits_drain(const struct runner *r);
+/* Ends the drain of a change outside a turn. Returns true if the host has yet to ask its health
+ * URL. Once it has done so, runner_return_event has the result. */
+bool runner_end_drain(struct runner *r);
+struct cycle_event runner_return_event(const struct runner *r);
 
 #endif

@@ -109,6 +109,19 @@ static const struct inputs *values_of_run(const struct runner *r, const struct s
     return r->cycle.values.kept;
 }
 
+char *runner_first_page(struct runner *r)
+{
+    const struct inputs *values =
+        r->renderer.inputs != nullptr ? r->renderer.inputs : r->cycle.values.kept;
+
+    if (!r->s->verify.has_urls) {
+        return nullptr;
+    }
+    _cleanup_(url_list_deinit) struct url_list list = list_urls(r, r->s, values);
+
+    return xstrdup(list.words[0]);
+}
+
 static void find_urls(struct runner *r, const struct service *s)
 {
     const struct service *installed = r->installed;

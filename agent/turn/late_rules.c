@@ -16,10 +16,7 @@ struct host_call late_call(const struct version_proof *proof, const char *host)
         .reverts_until = proof->reverts_until,
         .repairs = proof->repairs,
         .role = CALL_FOLLOWER,
-        .insists = true,
-        /* A drain must leave some host in the balancers. So the host does not drain if it is alone
-         * in its group, or if a forced rollback changes all hosts at once. */
-        .drain = proof->is_forced || proof->n_hosts <= 1 ? DRAIN_STAYS : DRAIN_LEAVES};
+        .insists = true};
 }
 
 enum apply_fate late_fate(const struct participant *p)

@@ -118,9 +118,57 @@ bool tryouts_drain(struct tryouts *h)
     return drains_wait(h->set->runners.drains, whole_turn);
 }
 
-void tryouts_end_drains(struct tryouts *h)
+enum health_state tryouts_return(struct tryouts *h, const char **ret_cause)
 {
-    drains_end(h->set->runners.drains, whole_turn);
+    struct drains *drains = h->set->runners.drains;
+    const struct host_drain *host = drains_claimed_host(drains, whole_turn);
+    struct call_gaps undrained = {};
+
+    if (!h->has_returned) {
+        h->has_returned = true;
+        tryouts_list_undrained(h, &h->memory, &undrained);
+        h->undrained = undrained;
+        if (host != nullptr) {
+            host_drain_list_gaps(host, &h->memory, &h->unproven);
+        }
+        /* No test of the host stops a rollback. */
+        h->is_returning = drains_end(drains, whole_turn) && !h->orders.call->is_revert;
+    }
+    if (!h->is_returning) {
+        return HEALTH_WELL;
+    }
+    if (drains_are_returning(drains)) {
+        return HEALTH_PENDING;
+    }
+    h->is_returning = false;
+    *ret_cause = host_drain_return_failure(drains_host(drains));
+    return *ret_cause != nullptr ? HEALTH_FAILED : HEALTH_WELL;
+}
+
+void tryouts_note_drain_gap(const struct tryouts *h, int64_t revision)
+{
+    drains_note_gap(h->set->runners.drains, whole_turn, revision);
+}
+
+struct drain_wait tryouts_drain_wait(const struct tryouts *h)
+{
+    const struct drains *drains = h->set->runners.drains;
+
+    if (!h->is_returning && drains_claimed_host(drains, whole_turn) == nullptr) {
+        return (struct drain_wait){};
+    }
+    return host_drain_wait(drains_host(drains));
+}
+
+const char *tryouts_drained_service(const struct tryouts *h)
+{
+    tryouts_for_each(x, h)
+    {
+        if (service_drains_host(x->version.s)) {
+            return x->name;
+        }
+    }
+    return "";
 }
 
 /* Drains the services whose programs run with the new files. Other programs need no drain for
@@ -247,7 +295,7 @@ void tryouts_finish(struct tryouts *h)
 {
     bool was_undone = false;
 
-    tryouts_end_drains(h);
+    (void)drains_end(h->set->runners.drains, whole_turn);
     release_ended(h);
     list_for_each_safe (link, &h->all) {
         struct tryout_service *x = list_entry(link, struct tryout_service, link);
@@ -262,6 +310,7 @@ void tryouts_finish(struct tryouts *h)
             runner_forgive(e->runner);
         }
     }
+    arena_deinit(&h->memory);
     tryouts_init(h, h->set);
 }
 
@@ -328,10 +377,19 @@ static void list_stopped_units(
     }
 }
 
+static void copy_gaps(const struct call_gaps *from, struct arena *a, struct call_gaps *to)
+{
+    for (size_t i = 0; i < from->reasons.n && to->reasons.n < CALL_GAPS_MAX; i++) {
+        texts_add(a, &to->services, from->services.items[i]);
+        texts_add(a, &to->reasons, from->reasons.items[i]);
+    }
+}
+
 /* A skipped drain is reported only for a previously working service, since no other service had
  * requests to lose. */
 void tryouts_list_undrained(const struct tryouts *h, struct arena *a, struct call_gaps *ret)
 {
+    copy_gaps(&h->undrained, a, ret);
     tryouts_for_each(x, h)
     {
         const char *why = drains_why_skipped(
@@ -346,6 +404,7 @@ void tryouts_list_undrained(const struct tryouts *h, struct arena *a, struct cal
 
 void tryouts_list_gaps(const struct tryouts *h, struct arena *a, struct call_gaps *ret)
 {
+    copy_gaps(&h->unproven, a, ret);
     tryouts_for_each(x, h)
     {
         if (x->entry == NULL || !x->machine.has_checkpoint) {

@@ -23,6 +23,11 @@ struct tryouts {
     struct key_view live;
     const struct tree *fixed_keys;
     bool drains_back;  /* the rollback waits for the drains */
+    bool has_returned; /* the host has passed its tests, and the turn has ended its drains */
+    bool is_returning; /* and it waits for its health URL */
+    /* What the ended drains of this turn have left to say, with the memory of the texts. */
+    struct call_gaps undrained, unproven;
+    struct arena memory;
     uint64_t began_ms; /* when the last service was added, in wall time */
 };
 
@@ -44,8 +49,14 @@ void tryouts_prepare(
 /* Drains the services that are ready to swap. All wait for the longest drain before the first
  * swap, since they may share a program. Returns whether they must still wait. */
 bool tryouts_drain(struct tryouts *h);
-/* Ends the drains, so that the host gets requests again. */
-void tryouts_end_drains(struct tryouts *h);
+/* Ends the drains, so that the host gets requests again. Returns HEALTH_PENDING until its health URL
+ * has passed, and HEALTH_FAILED if it does not; *ret_cause then says why. Call it after each event
+ * until then. */
+enum health_state tryouts_return(struct tryouts *h, const char **ret_cause);
+/* For a late host: as drains_note_gap. */
+void tryouts_note_drain_gap(const struct tryouts *h, int64_t revision);
+/* Returns what the drain of this turn waits for. */
+struct drain_wait tryouts_drain_wait(const struct tryouts *h);
 void tryouts_swap(struct tryouts *h);
 /* Announces the instances of the new version in the catalog. */
 void tryouts_announce(struct tryouts *h);
@@ -66,6 +77,8 @@ bool tryouts_are_at_rest(const struct tryouts *h);
 uint64_t tryouts_settle_ms(const struct tryouts *h);
 /* Adds each working service whose drain was skipped to *ret, with the reason. */
 void tryouts_list_undrained(const struct tryouts *h, struct arena *a, struct call_gaps *ret);
+/* Returns a service of the turn that takes the whole host out, or "". */
+const char *tryouts_drained_service(const struct tryouts *h);
 /* Adds to *ret the reasons why new files may not be in effect, such as an unproven reload. */
 void tryouts_list_gaps(const struct tryouts *h, struct arena *a, struct call_gaps *ret);
 

@@ -27,6 +27,7 @@ struct current_turn {
     enum changes_state trouble;
     enum call_result result; /* set when the turn begins to end */
     struct texts recovered;
+    struct drain_wait told_wait; /* as the command knows it */
     struct arena memory;
 };
 
@@ -233,9 +234,6 @@ static void answer(struct turn_shell *t)
         .stays_down = t->failure.has_aftermath};
 
     tryouts_list_undrained(&t->tryouts, &memory, &a.undrained);
-    if (m->result == CALL_PASSED) {
-        tryouts_end_drains(&t->tryouts);
-    }
     if (is_late(t)) {
         return;
     }
@@ -249,6 +247,32 @@ static void answer(struct turn_shell *t)
         tryouts_list_gaps(&t->tryouts, &memory, &a.unproven);
     }
     call_link_answer(&t->link, a);
+}
+
+static bool is_same_text(const char *a, const char *b)
+{
+    return strcmp(a != nullptr ? a : "", b != nullptr ? b : "") == 0;
+}
+
+/* The command names what a host waits for, and does not count this time against the host. */
+static void tell_of_wait(struct turn_shell *t)
+{
+    const struct drain_wait wait = tryouts_drain_wait(&t->tryouts);
+    struct drain_wait *told = &t->now.told_wait;
+
+    if (is_late(t) || t->link.fate != FATE_OPEN) {
+        return;
+    }
+    if (t->machine.is_answered || t->machine.result == CALL_PASSED) {
+        return;
+    }
+    if (is_same_text(wait.host, told->host) && is_same_text(wait.url, told->url)) {
+        return;
+    }
+    *told = (struct drain_wait){text_keep(&t->now.memory, wait.host != nullptr ? wait.host : ""),
+        text_keep(&t->now.memory, wait.url != nullptr ? wait.url : "")};
+    call_link_answer(&t->link,
+        (struct call_answer){.result = CALL_CLAIMED, .parting = t->machine.parting, .wait = *told});
 }
 
 static void begin_end(struct turn_shell *t, enum tryout_goal goal)
@@ -379,6 +403,27 @@ static enum changes_state look_at_changes(struct turn_shell *t)
     return MAX(t->now.trouble, state);
 }
 
+/* A host has passed only when its balancers can take it back. */
+static enum health_state look_at_health(struct turn_shell *t)
+{
+    const enum health_state of_tests = host_tests_step(t->now.tests);
+    const char *cause = nullptr;
+
+    if (t->machine.state != PARTICIPANT_TESTING || of_tests != HEALTH_WELL) {
+        return of_tests;
+    }
+    if (is_late(t)) {
+        tryouts_note_drain_gap(&t->tryouts, t->late.revision);
+    }
+    const enum health_state of_return = tryouts_return(&t->tryouts, &cause);
+
+    if (of_return == HEALTH_FAILED) {
+        turn_failure_note(&t->failure, tryouts_drained_service(&t->tryouts),
+            &(struct finding){.state = SERVICE_VERIFY_FAILED, .reason.cause = cause});
+    }
+    return of_return;
+}
+
 static bool is_wanted_by_command(const struct turn_shell *t)
 {
     return t->link.state != LINK_IDLE || t->env.has_question(t->env.data);
@@ -406,7 +451,7 @@ static struct participant_facts facts_of(struct turn_shell *t)
         .is_at_rest = t->now.tests != NULL,
         .is_draining = drains_left_ms(t->env.set->runners.drains) > 0,
         .changes = changes,
-        .health = host_tests_step(t->now.tests),
+        .health = look_at_health(t),
         .has_recovered = t->now.recovered.n > 0,
         .settle_ms = tryouts_settle_ms(&t->tryouts),
         .has_version =
@@ -437,7 +482,7 @@ static void decide_leftovers(struct turn_shell *t)
         wake_at(t, leftovers_deadline_ms(&t->leftovers));
         return;
     }
-    t->env.set->runners.turn_drain = t->leftovers.call.drain;
+    t->env.set->runners.is_turn_forced = false;
     leftovers_note_end(&t->tryouts, goal, &t->leftovers.call);
     tryouts_end(&t->tryouts, goal, written);
     wake(t);
@@ -499,11 +544,12 @@ static void step(uv_timer_t *timer)
         struct participant_facts f;
         enum participant_work what;
 
-        t->env.set->runners.turn_drain = t->now.call->drain;
+        t->env.set->runners.is_turn_forced = t->now.call->is_forced;
         f = facts_of(t);
         what = participant_step(&t->machine, &f);
         show_overdue(t, f.now_ms);
         if (what == PARTICIPANT_WAIT) {
+            tell_of_wait(t);
             wake_at(t, participant_deadline_ms(&t->machine, &f));
             return;
         }

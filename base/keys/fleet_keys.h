@@ -79,6 +79,10 @@ static inline bool fleet_grant_is_wide(const char *prefix)
 #define FLEET_LATE_PASSED "passed"
 #define FLEET_LATE_ORDER "order"
 #define FLEET_LAST_ORDER "~" /* sorts after each label */
+/* After FLEET_TURNS and a prefix such as "/_group/GROUP", and before the name of a host: its post
+ * for the rule about drains (agent/drain/drain_board.h). The key has the lease of the host, and
+ * exists while the host is well. No service has such a name. */
+#define FLEET_DRAINS "/.drains/"
 /* A record begins with this text and a revision, which automatic compaction spares; 0: none. */
 #define FLEET_KEEP "{\"keep\":"
 

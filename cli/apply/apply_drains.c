@@ -1,10 +1,9 @@
-/* The command's part in drains. It finds the hosts that stay in the balancers while another host is
- * out (fleet/batch_drains.h). It also warns of each skipped or useless drain, as on the last
- * working host. The warning comes with the plan if the records of the hosts or the catalog show the
- * case. The hosts report all remaining cases in their turns. */
+/* The command's part in drains: it warns of each skipped or useless drain, as on the last working
+ * host. The warning comes with the plan if the records of the hosts or the catalog show the case.
+ * The hosts decide by themselves (fleet/drain_rule.h), and report all remaining cases. */
 #include "apply_state.h"
-#include "batch_drains.h"
 #include "catalog.h"
+#include "drain_rule.h"
 #include "key_pages.h"
 #include "scope.h"
 
@@ -13,54 +12,47 @@
 
 static void note_skipped(struct apply *a, const char *service, const char *host, const char *why)
 {
-    _cleanup_free_ char *text = xasprintf("not drained, since %s", why);
+    _cleanup_free_ char *text = xasprintf(DRAIN_SKIPPED_FORMAT, why);
 
     apply_result_note_undrained(&a->result, service, host, text);
 }
 
 /* ---- whole hosts ---- */
 
-static bool works(const struct apply *a, const struct apply_host *h, const char *name)
+/* `name` is GROUP/SERVICE. */
+static bool may_be_well(const struct host_record *record, const char *name)
 {
     const char *service = strchr(name, '/') + 1;
-    const struct service_line *s =
-        host_record_service(fleet_find(&a->store.fleet, h->candidate.host), service);
+    const struct service_line *s = host_record_service(record, service);
 
     if (s == NULL || !bytes_is(bytes_make(name, (size_t)(service - 1 - name)), s->from)) {
         return false;
     }
-    return service_state_has(s->state, TRAIT_WORKS | TRAIT_REFUSAL) &&
-        !texts_have(h->health.failing, service);
+    return record->is_alive && !record->head.pause.is_set && service_line_coarse(s) != HOST_DOWN;
 }
 
-static void find_working_hosts(struct apply *a)
+static bool is_last_host(const struct apply *a, const char *host, const char *name)
 {
-    struct texts drained = {0};
+    for (size_t i = 0; i < a->store.fleet.n; i++) {
+        const struct host_record *other = a->store.fleet.hosts[i];
 
-    host_table_for_each (h, a->turns.all) {
-        for (size_t i = 0; i < h->drains.services.n; i++) {
-            if (!texts_have(drained, h->drains.services.items[i])) {
-                texts_add(&a->memory, &drained, h->drains.services.items[i]);
-            }
+        if (strcmp(other->head.name, host) != 0 && may_be_well(other, name)) {
+            return false;
         }
     }
-    host_table_for_each (h, a->turns.all) {
-        for (size_t i = 0; i < drained.n; i++) {
-            if (works(a, h, drained.items[i])) {
-                texts_add(&a->memory, &h->drains.working, drained.items[i]);
-            }
-        }
-    }
+    return true;
 }
 
 static void foresee_last_hosts(struct apply *a)
 {
     host_table_for_each (h, a->turns.all) {
-        for (size_t i = 0; i < h->drains.services.n; i++) {
-            const char *name = h->drains.services.items[i];
+        const char *host = h->candidate.host;
 
-            if (batch_drains_is_last(a->turns.all, h, name)) {
-                note_skipped(a, strchr(name, '/') + 1, h->candidate.host, DRAIN_LAST_HOST_TEXT);
+        for (size_t i = 0; i < h->drained.n; i++) {
+            const char *name = h->drained.items[i];
+
+            if (may_be_well(fleet_find(&a->store.fleet, host), name) && is_last_host(a, host, name)) {
+                note_skipped(a, strchr(name, '/') + 1, host, DRAIN_LAST_HOST_TEXT);
             }
         }
     }
@@ -178,7 +170,6 @@ void apply_foresee_drains(struct apply *a)
 {
     _cleanup_str_list_ struct str_list names = list_drained_names(a);
 
-    find_working_hosts(a);
     foresee_last_hosts(a);
     for (size_t i = 0; i < names.n; i++) {
         _cleanup_free_ char *prefix = catalog_service_prefix(names.items[i]);

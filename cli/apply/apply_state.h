@@ -193,8 +193,7 @@ uint64_t apply_silence_ms(const struct apply *a);
 
 /* ---- apply_drains.c ---- */
 
-/* Finds the hosts that keep each service in the balancers, and warns of skipped or useless drains.
- * Call it after apply_find_hosts, and before the first call. */
+/* Warns of skipped or useless drains. */
 void apply_foresee_drains(struct apply *a);
 void apply_note_undrained(struct apply *a, const char *host, const struct call_gaps *undrained);
 

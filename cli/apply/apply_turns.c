@@ -42,6 +42,7 @@ struct shell {
     int64_t named_round;    /* the last round whose overdue hosts the output has named */
     /* For the hosts called up to this time, the output has named the slow hosts. */
     uint64_t named_call_ms;
+    uint64_t named_drain_ms, named_url_ms; /* likewise, a wait for another host, and for a URL */
     uint64_t presence_ms; /* when to check for departed hosts again */
     /* Among the hosts called up to this time, the output has named the silent hosts. */
     uint64_t named_silence_ms;
@@ -305,7 +306,8 @@ static void name_slow_hosts(struct shell *s)
 
     host_table_for_each (h, s->a->turns.all) {
         const bool is_at_work = is_awaited(h) && h->turn.state != TURN_CALLED;
-        const bool is_slow = !h->turn.needs_call && now_ms >= h->turn.called_ms + WAIT_NAMED_MS;
+        const uint64_t slow_ms = h->turn.called_ms + h->turn.waited_ms + WAIT_NAMED_MS;
+        const bool is_slow = !h->turn.needs_call && h->turn.waiting_ms == 0 && now_ms >= slow_ms;
 
         if (is_at_work && is_slow && h->turn.called_ms > named_ms) {
             first = first != NULL ? first : h;
@@ -320,6 +322,27 @@ static void name_slow_hosts(struct shell *s)
     show_rows(s);
     progress_clear(&s->a->progress);
     say_what_host_does(s->a, first, text);
+}
+
+/* Says what a host with a drain waits for. Of a large wave, only the first host is named. */
+static void name_wait(struct shell *s, const struct apply_host *h, struct drain_wait wait)
+{
+    _cleanup_free_ char *host = text_escaped(bytes_str(wait.host));
+    _cleanup_free_ char *url = text_escaped(bytes_str(wait.url));
+    uint64_t *named_ms = url[0] != '\0' ? &s->named_url_ms : &s->named_drain_ms;
+
+    if ((host[0] == '\0' && url[0] == '\0') || h->turn.called_ms <= *named_ms) {
+        return;
+    }
+    *named_ms = clock_boot_ms();
+    show_rows(s);
+    progress_clear(&s->a->progress);
+    if (url[0] != '\0') {
+        apply_say(s->a, "waiting  %s: %s must pass again\n", h->candidate.host, url);
+    } else {
+        apply_say(s->a, "waiting  %s leaves its balancers when %s serves again\n",
+            h->candidate.host, host);
+    }
 }
 
 /* ---- input ---- */
@@ -344,6 +367,7 @@ static void take_event(struct shell *s, const json_t *event)
         apply_note_undrained(a, host, &answer.undrained);
         apply_note_setups(a, host, &answer);
         coordinator_take_answer(&a->turns, h, &answer, clock_boot_ms());
+        name_wait(s, h, answer.wait);
     }
 }
 

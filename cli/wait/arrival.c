@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "drain_rule.h"
 #include "clock.h"
 #include "colour.h"
 #include "commands.h"
@@ -35,6 +36,8 @@ struct waiting {
     struct arrivals all;
     struct host_watch watch;
     uint64_t began_ms, show_at_ms;
+    uint64_t drained_ms; /* the time in which hosts were draining; it does not count */
+    uint64_t counted_ms; /* when drained_ms was last brought up to date */
     uint64_t look_at_ms; /* when to look for orders to pause the awaited hosts */
     struct progress progress;
     bool has_bar, has_lines;
@@ -268,6 +271,46 @@ static void print_hidden(json_t *hidden)
     }
 }
 
+/* Returns [{"service", "reason", "hosts"}] for the hosts on which visitors may have noticed the
+ * change, although they have a drain. */
+static json_t *drain_gaps_json(const struct arrivals *all)
+{
+    json_auto_t *by_text = json_object();
+    json_t *gaps = json_array();
+
+    for (size_t i = 0; i < all->n_hosts; i++) {
+        const struct arrival_host *h = all->hosts[i];
+
+        if (h->record == nullptr || h->record->head.drain_gap.revision < all->change->revision) {
+            continue;
+        }
+        const struct drain_gap *gap = &h->record->head.drain_gap;
+        _cleanup_free_ char *text = xasprintf("%s/%s", gap->service, gap->reason);
+
+        if (json_object_get(by_text, text) == nullptr) {
+            json_t *row = json_pack("{s:o, s:o, s:[]}", "service", text_json(gap->service),
+                "reason", text_json(gap->reason), "hosts");
+
+            (void)json_object_set(by_text, text, json_object_get(row, "hosts"));
+            (void)json_array_append_new(gaps, row);
+        }
+        (void)json_array_append_new(json_object_get(by_text, text), text_json(h->name));
+    }
+    return gaps;
+}
+
+static void print_drain_gaps(const json_t *gaps)
+{
+    for (size_t i = 0; i < MIN(json_array_size(gaps), (size_t)NAMED_MAX); i++) {
+        const json_t *gap = json_array_get(gaps, i);
+        _cleanup_free_ char *names = names_brief(json_object_get(gap, "hosts"));
+
+        colour_print_state(stdout, BYTES_LITERAL("untested"));
+        text_printf(stdout, " %s on %s: %s", v3_text(gap, "service"), names, v3_text(gap, "reason"));
+        (void)putchar('\n');
+    }
+}
+
 static bool is_held_by_pin(const struct arrivals *all)
 {
     for (size_t i = 0; i < all->n_hosts; i++) {
@@ -365,18 +408,20 @@ static int conclude(struct waiting *w, enum outcome outcome, json_t *result)
     _cleanup_free_ char *why = why_command(&w->all, outcome);
     const bool is_of_keys = w->a->version == 0 && outcome == OUTCOME_ARRIVED;
     const bool is_idle = is_of_keys && write_is_idle(&w->all, w->watch.rpc);
-    json_auto_t *hidden = NULL;
+    json_auto_t *hidden = NULL, *gaps = nullptr;
 
     arrivals_sort(&w->all);
+    gaps = drain_gaps_json(&w->all);
     hidden = hidden_json(&w->all);
     (void)json_object_set_new(result, "arrival",
-        json_pack("{s:s, s:o, s:I, s:o, s:s*, s:O*, s:o*}", "outcome", names[outcome], "revision",
+        json_pack("{s:s, s:o, s:I, s:o, s:s*, s:O*, s:o*, s:O*}", "outcome", names[outcome], "revision",
             v3_from_int(w->a->change.revision), "took_ms",
             (json_int_t)(clock_boot_ms() - w->began_ms), "hosts", hosts_json(&w->all), "why", why,
             "hidden", json_object_size(hidden) > 0 ? hidden : NULL, "unchanged",
-            is_idle ? json_true() : NULL));
+            is_idle ? json_true() : NULL, "untested", json_array_size(gaps) > 0 ? gaps : nullptr));
     if (w->has_bar || w->has_lines) {
         print_hidden(hidden);
+        print_drain_gaps(gaps);
         if (is_idle) {
             (void)printf("No file has changed, and no hook has run.%s\n",
                 w->a->change.changed.n > 0 ? " If one should have, check the name of the key."
@@ -458,10 +503,37 @@ static void look_for_pauses(struct waiting *w)
     }
 }
 
+/* A stolen host could say for ever that it drains, so this time has a limit too. */
+static void count_drains(struct waiting *w, uint64_t now)
+{
+    const int64_t wall_ms = (int64_t)clock_wall_ms();
+    const uint64_t passed_ms = now - MAX(w->counted_ms, w->began_ms);
+
+    if (passed_ms < TICK_MS) {
+        return;
+    }
+    w->counted_ms = now;
+    for (size_t i = 0; i < w->all.n_hosts; i++) {
+        const struct arrival_host *h = w->all.hosts[i];
+
+        if (h->record == nullptr || !h->is_alive || !h->verdict.is_concerned) {
+            continue;
+        }
+        const struct host_absence *absence = &h->record->head.absence;
+        const uint64_t drain_ms = (uint64_t)MIN(absence->drain_ms, (int64_t)DRAIN_MAX_MS);
+
+        if (host_absence_stops_clock(absence, wall_ms) &&
+            w->drained_ms < drain_rule_longest_wait_ms(w->all.n_hosts, drain_ms)) {
+            w->drained_ms += passed_ms;
+            return;
+        }
+    }
+}
+
 static int follow(struct waiting *w, enum outcome *ret, struct err *reterr)
 {
     for (;;) {
-        const bool is_over = clock_boot_ms() - w->began_ms >= w->a->timeout_ms;
+        const bool is_over = clock_boot_ms() - w->began_ms >= w->a->timeout_ms + w->drained_ms;
         uint64_t now;
         int r;
 
@@ -475,6 +547,7 @@ static int follow(struct waiting *w, enum outcome *ret, struct err *reterr)
             return r == RPC_INTERRUPTED && w->all.is_read ? 0 : r;
         }
         now = clock_boot_ms();
+        count_drains(w, now);
         *ret = arrivals_judge(&w->all, now, is_over);
         if (*ret != OUTCOME_OPEN) {
             return *ret == OUTCOME_TIMEOUT ? r : 0;

@@ -406,7 +406,7 @@ static bool print_site(struct cli *cli, const struct survey *s)
         .is_store_healthy = fleet_pages_all_healthy(s->rows),
         .members = members};
     const int r = host_rows_read(&all, cli, &e);
-    const size_t n_troubled = all.n - all.counts[HOST_OK];
+    const size_t n_troubled = all.n - all.counts[HOST_OK] + all.n_ok_but_absent;
 
     if (r != 0 || (all.site.timeline.n == 0 && n_troubled == 0)) {
         return false;

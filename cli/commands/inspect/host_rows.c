@@ -4,12 +4,14 @@
 
 #include <inttypes.h>
 
+#include "clock.h"
 #include "fleet_keys.h"
 #include "fleet_pages.h"
 #include "groups.h"
 #include "lag.h"
 #include "lone_hosts.h"
 #include "progress.h"
+#include "quantity.h"
 #include "site_keys.h"
 
 struct reading {
@@ -64,6 +66,19 @@ static void judge_pause(struct host_row *row, const struct operator_hold *pause)
     free(row->reason);
     row->reason = TAKE_PTR(sentence);
     row->state = HOST_PAUSED;
+}
+
+/* The absence comes first, since the other reason often follows from it. */
+static void note_absence(struct host_row *row, const struct host_absence *absence)
+{
+    const int64_t age_ms = (int64_t)clock_wall_ms() - absence->since_ms;
+
+    if (row->reason[0] != '\0') {
+        (void)json_array_insert_new(row->notes, 0, text_json(row->reason));
+    }
+    free(row->reason);
+    row->reason = host_absence_sentence(absence, text_age(MAX(age_ms, INT64_C(0))).text);
+    row->has_absence = true;
 }
 
 static const char *way_to_pin(const struct host_head *head)
@@ -125,6 +140,9 @@ static struct host_row judge(const struct site_state *site, const struct host_re
     }
     if (host->head.pause.is_set) {
         judge_pause(&row, &host->head.pause);
+    }
+    if (host->is_alive && host->head.absence.state != ABSENCE_NONE) {
+        note_absence(&row, &host->head.absence);
     }
     return row;
 }
@@ -264,6 +282,7 @@ static void add_row(struct reading *r, const struct host_record *host)
         json_decref(TAKE_PTR(row.notes));
     }
     r->all->counts[row.state]++;
+    r->all->n_ok_but_absent += row.state == HOST_OK && row.has_absence;
     LIST_ADD(r->all->rows, r->all->n) = row;
 }
 
@@ -403,6 +422,9 @@ static int by_trouble(const void *left, const void *right)
 
     if (a->state != b->state) {
         return ranks[a->state] - ranks[b->state];
+    }
+    if (a->has_absence != b->has_absence) {
+        return b->has_absence - a->has_absence;
     }
     return by_reason != 0 ? by_reason : by_name(a, b);
 }

@@ -20,6 +20,7 @@ struct host_row {
     bool is_ahead;    /* it runs, and has a newer site than the store */
     bool is_unpinned; /* although the site is signed */
     bool has_unpinned_groups;
+    bool has_absence; /* it is out of its balancers, or waits to leave them */
     bool rejects_ca; /* the cause of its silence */
     char *release;
     char *groups;
@@ -40,6 +41,7 @@ struct host_rows {
 
     struct host_row *rows; /* owned; by name, and then the denied hosts without a record */
     size_t n, counts[HOST_STATES];
+    size_t n_ok_but_absent;
     bool has_majority;
     bool has_match; /* the pattern selects some host, in any state */
     json_t

@@ -139,6 +139,24 @@ static void name_if_absent(struct fleet_metrics *m, const struct host_head *host
     strbuf_printf(&m->absent, ",state=\"%s\"} 1\n", is_silent ? "silent" : "paused");
 }
 
+/* A host without an agent has lost its drain's file, whatever its record says. */
+static void name_if_drained(struct fleet_metrics *m, const struct host_head *host)
+{
+    const uint64_t since_ms = (uint64_t)host->absence.since_ms;
+
+    if (host->absence.state != ABSENCE_OUT || !is_alive(m, bytes_str(host->name))) {
+        return;
+    }
+    if (m->n_drained++ >= FLEET_TROUBLES_MAX) {
+        return;
+    }
+    strbuf_append_str(&m->drained, "decree_host_drained_seconds{");
+    add_label(&m->drained, "host", host->name);
+    strbuf_append_char(&m->drained, ',');
+    add_label(&m->drained, "reason", host_absence_causes[host->absence.cause]);
+    strbuf_printf(&m->drained, "} %" PRIu64 "\n", (m->now_ms - MIN(m->now_ms, since_ms)) / 1000);
+}
+
 static void add_sign_of_life(struct fleet_metrics *m, struct bytes name)
 {
     m->n_alive++;
@@ -165,6 +183,7 @@ static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf
     add_pause(m, &host.pause);
     if (is_own && strlen(host.name) <= LABEL_BYTES_MAX) {
         name_if_absent(m, &host);
+        name_if_drained(m, &host);
     }
     update_counts_add(&m->updates, &host.updates);
     m->n_hosts++;
@@ -225,12 +244,27 @@ static void write_updates(const struct update_counts *c, struct strbuf *out)
     }
 }
 
+static void write_drains(const struct fleet_metrics *m, struct strbuf *out)
+{
+    strbuf_printf(out,
+        "# HELP decree_hosts_drained Hosts that are out of their balancers.\n"
+        "# TYPE decree_hosts_drained gauge\ndecree_hosts_drained %zu\n",
+        m->n_drained);
+    if (m->n_drained > 0) {
+        strbuf_append_str(out,
+            "# HELP decree_host_drained_seconds Time since a host has left its balancers.\n"
+            "# TYPE decree_host_drained_seconds gauge\n");
+        strbuf_append_bytes(out, strbuf_bytes(&m->drained));
+    }
+}
+
 void fleet_metrics_write(const struct fleet_metrics *m, struct strbuf *out)
 {
     size_t n_silent = m->n_hosts > m->n_alive ? m->n_hosts - m->n_alive : 0;
 
     job_metrics_write(&m->jobs, out);
     write_updates(&m->updates, out);
+    write_drains(m, out);
     if (m->n_absent > 0) {
         strbuf_append_str(out,
             "# HELP decree_host_absent Silent and paused hosts, which take no changes.\n"
@@ -274,4 +308,5 @@ void fleet_metrics_deinit(struct fleet_metrics *m)
 {
     strbuf_deinit(&m->alive);
     strbuf_deinit(&m->absent);
+    strbuf_deinit(&m->drained);
 }

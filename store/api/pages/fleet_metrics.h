@@ -37,6 +37,8 @@ struct fleet_metrics {
     size_t alive_seen; /* bytes of it */
     struct strbuf absent; /* the series of silent and paused hosts */
     size_t n_absent;
+    struct strbuf drained; /* the series of hosts that are out of their balancers */
+    size_t n_drained;
 };
 
 void fleet_metrics_deinit(struct fleet_metrics *m);

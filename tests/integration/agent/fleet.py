@@ -132,7 +132,7 @@ class Fleet(unittest.TestCase):
         h2 = self.agent("h2")
         self.wait_hosts(h1="ok", h2="ok")
         self.assertEqual(self.fleet_metrics(), {"decree_hosts": 2, "decree_hosts_silent": 0,
-                                                "decree_hosts_denied": 0, "decree_services_unhealthy": 0,
+                                                "decree_hosts_denied": 0, "decree_services_unhealthy": 0, "decree_hosts_drained": 0,
                                                 "decree_hosts_paused": 0, "decree_hosts_paused_since_timestamp_seconds": 0,
                                                 'decree_services{state="ok"}': 2})
         h2.stop()
@@ -143,7 +143,7 @@ class Fleet(unittest.TestCase):
                                  'state="check-failed"}'), 60)
         self.assertEqual(told, {"decree_hosts": 2, "decree_hosts_silent": 1, "decree_hosts_paused": 0,
                                 "decree_hosts_paused_since_timestamp_seconds": 0,
-                                "decree_hosts_denied": 0, "decree_services_unhealthy": 0,
+                                "decree_hosts_denied": 0, "decree_services_unhealthy": 0, "decree_hosts_drained": 0,
                                 'decree_services{state="check-failed"}': 1,
                                 'decree_services{state="ok"}': 1})
 

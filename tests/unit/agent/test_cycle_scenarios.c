@@ -53,7 +53,7 @@ static const char *const events[] = {[EVENT_WAKE] = "wake",
 
 static const char *const works[] = {"wait", "read", "render", "stage", "check", "check again",
     "check the present files", "check the instance", "verify", "stop units", "start units", "swap",
-    "drain", "yield", "reload", "accept", "keep", "restore", "refuse", "reapply", "end"};
+    "drain", "yield", "reload", "return", "accept", "keep", "restore", "refuse", "reapply", "end"};
 static_assert(ARRAY_SIZE(works) == WORK_END + 1, "each work has a name");
 
 /* ---- events ---- */
@@ -83,9 +83,10 @@ static void take_fact(struct cycle_facts *f, const char *word)
 {
     const struct flag flags[] = {{"check", &f->has_check}, {"reload", &f->has_reload},
         {"verify", &f->has_verify}, {"rollout", &f->has_rollout}, {"drain", &f->drains},
-        {"instance", &f->has_instance}, {"healthy", &f->policy.is_up},
-        {"canary", &f->policy.is_canary}, {"awaited", &f->is_awaited},
-        {"monitor", &f->signs.has_verify}, {"new-host", &f->is_of_new_host}, {}};
+        {"return", &f->checks_return}, {"instance", &f->has_instance},
+        {"healthy", &f->policy.is_up}, {"canary", &f->policy.is_canary},
+        {"awaited", &f->is_awaited}, {"monitor", &f->signs.has_verify},
+        {"new-host", &f->is_of_new_host}, {}};
 
     if (strcmp(word, "settle") == 0) {
         f->settle_ms = SETTLE_MS;

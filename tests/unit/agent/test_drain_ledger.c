@@ -25,7 +25,7 @@ static void expect(char *name_consume, const char *wanted)
 
 static void leaves(struct drain_ledger *l, const char *name, uint64_t now_ms)
 {
-    expect(drain_ledger_next_to_leave(l, now_ms), name);
+    expect(drain_ledger_next_to_leave(l), name);
     drain_ledger_settle(l, name, (struct drain_exit){.state = EXIT_OUT, .left_ms = now_ms});
 }
 
@@ -34,9 +34,9 @@ TEST(drain_ledger, each_service_waits_for_its_whole_time_from_the_farewell)
     _cleanup_(drain_ledger_deinit) struct drain_ledger l = {0};
 
     claim(&l, turn("nginx"), "shop", 3000);
-    expect(drain_ledger_next_to_leave(&l, 100), "shop");
+    expect(drain_ledger_next_to_leave(&l), "shop");
     claim(&l, turn("app"), "shop", 5000);
-    expect(drain_ledger_next_to_leave(&l, 100), NULL);
+    expect(drain_ledger_next_to_leave(&l), NULL);
     assert_true(drain_ledger_waits(&l, turn("app"), 9000)); /* the store has not answered yet */
 
     drain_ledger_settle(&l, "shop", (struct drain_exit){.state = EXIT_OUT, .left_ms = 10000});
@@ -85,8 +85,8 @@ TEST(drain_ledger, a_whole_host_waits_for_its_slowest_exit)
 {
     _cleanup_(drain_ledger_deinit) struct drain_ledger l = {0};
 
-    claim(&l, turn("app"), "file shop", 3000);
-    leaves(&l, "file", 100);
+    claim(&l, turn("app"), "api shop", 3000);
+    leaves(&l, "api", 100);
     leaves(&l, "shop", 400);
     assert_int_equal(drain_ledger_deadline_ms(&l, 400), 3400);
 }
@@ -97,8 +97,8 @@ TEST(drain_ledger, nobody_waits_for_an_instance_that_stays_or_gets_no_requests)
 
     claim(&l, turn("app"), "last", 3000);
     claim(&l, turn("api"), "failing", 3000);
-    expect(drain_ledger_next_to_leave(&l, 100), "last");
-    expect(drain_ledger_next_to_leave(&l, 100), "failing");
+    expect(drain_ledger_next_to_leave(&l), "last");
+    expect(drain_ledger_next_to_leave(&l), "failing");
     drain_ledger_settle(&l, "last", (struct drain_exit){.state = EXIT_STAYS, .why_stays = "alone"});
     drain_ledger_settle(&l, "failing", (struct drain_exit){.state = EXIT_IDLE});
 
@@ -107,18 +107,24 @@ TEST(drain_ledger, nobody_waits_for_an_instance_that_stays_or_gets_no_requests)
     assert_null(drain_ledger_why_skipped(&l, drain_ledger_find(&l, turn("api"))));
 }
 
-TEST(drain_ledger, a_late_claim_leaves_at_its_time)
+TEST(drain_ledger, the_claims_of_the_whole_host_add_up)
 {
-    _cleanup_(drain_ledger_deinit) struct drain_ledger l = {0};
+    _cleanup_(drain_ledger_deinit) struct drain_ledger l = {};
+    const char *service = nullptr;
 
+    claim(&l, turn("api"), "shop", 9000);
+    assert_false(drain_ledger_host_claim(&l, &service).exists);
+    drain_ledger_claim(
+        &l, (struct drain_claim){xstrdup("nginx"), .host = {.exists = true, .wait_ms = 5000}});
     drain_ledger_claim(&l,
         (struct drain_claim){
-            xstrdup("app"), true, str_list_split("file"), .leave_at_ms = 3100, .wait_ms = 3000});
-    expect(drain_ledger_next_to_leave(&l, 100), NULL);
-    assert_true(drain_ledger_waits(&l, turn("app"), 100));
-    assert_int_equal(drain_ledger_deadline_ms(&l, 100), 3100);
-    leaves(&l, "file", 3100);
-    assert_int_equal(drain_ledger_deadline_ms(&l, 3100), 6100);
+            xstrdup("app"), .host = {.exists = true, .may_restart = true, .wait_ms = 3000}});
+    const struct host_claim all = drain_ledger_host_claim(&l, &service);
+
+    assert_true(all.exists && all.may_restart && !all.is_forced);
+    assert_int_equal(all.wait_ms, 5000);
+    assert_string_equal(service, "nginx");
+    assert_false(drain_ledger_takes_host(&l, turn(nullptr)));
 }
 
 TEST_MAIN(UNIT(drain_ledger, each_service_waits_for_its_whole_time_from_the_farewell),
@@ -126,4 +132,4 @@ TEST_MAIN(UNIT(drain_ledger, each_service_waits_for_its_whole_time_from_the_fare
     UNIT(drain_ledger, a_rollback_after_the_pass_drains_anew),
     UNIT(drain_ledger, a_whole_host_waits_for_its_slowest_exit),
     UNIT(drain_ledger, nobody_waits_for_an_instance_that_stays_or_gets_no_requests),
-    UNIT(drain_ledger, a_late_claim_leaves_at_its_time))
+    UNIT(drain_ledger, the_claims_of_the_whole_host_add_up))

@@ -382,6 +382,12 @@ static bool takes(bool in_set, const char *name, const char *value)
 
         (void)service_parse_ini("a", "a.conf", bytes_str(whole), &origin, &s, NULL);
     }
+    if (s == NULL) { /* "health" needs a drain of the whole host */
+        _cleanup_free_ char *whole =
+            xasprintf(FILE_A "[service]\n%s = %s\ndrain = 1s\nverify = http://a/\n", name, value);
+
+        (void)service_parse_ini("a", "a.conf", bytes_str(whole), &origin, &s, NULL);
+    }
     service_free(s);
     return s != NULL;
 }

@@ -30,6 +30,7 @@ async function hostContent(name) {
   return [h("div.bar", h("h1", keyText(name)), h(`span.state.${TONES[host.state]}`, host.state)),
     host.state === "silent" && h("p.note.warn", "No agent reports from this host. This is its last report."),
     host.pause && h("p.note.warn", host.pause),
+    host.state !== "silent" && host.absence && h("p.note.warn", host.absence),
     ...signingNotes(host, site),
     card([hostFacts(host, site), ...["down", "refused"].includes(host.state) ? [h("div.stack",
       h("p", "For the output of its failed commands, and the journal of its units:"),

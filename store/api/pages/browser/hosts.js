@@ -71,6 +71,12 @@ function holdText(verb, hold) {
   return `${verb} by ${clip(textOf(hold.by))} since ${time(integerOf(hold.since_ms))}${until}: ${clip(textOf(hold.reason))}`;
 }
 
+// See fleet/host_absence.h. Empty unless the host is out of its balancers, or waits to leave them.
+function absenceText(drain) {
+  const deed = drain?.state === "out" ? "Out of" : drain?.state === "waiting" && "Waiting to leave";
+  return deed ? `${deed} its balancers since ${time(integerOf(drain.since_ms))}: ${clip(textOf(drain.reason))}` : "";
+}
+
 // A service that is down or edited has still taken its newest files.
 function hasNewestFiles(s) {
   if (s.condition === "ok") return s.state === "ok";
@@ -82,7 +88,7 @@ function hostOf({key, value}, hasDetails) {
   const head = recordOf(value.split("\n", 1)[0]), services = parseServices(value, hasDetails);
   return {name: key.slice(HOSTS.length), services, takesSite: head.takes_site === true, groups: textsOf(head.groups),
     revision: integerOf(head.site_revision), pin: clip(textOf(head.pin)), hasUnpinnedGroups: head.unpinned_groups === true,
-    pause: holdText("Paused", head.pause),
+    pause: holdText("Paused", head.pause), absence: absenceText(head.drain),
     ...hasDetails && {release: clip(textOf(head.version)), address: clip(textOf(head.address)), labels: clip(textOf(head.labels))}};
 }
 
@@ -126,6 +132,7 @@ async function readHosts() {
     const signs = await readSigns(keys);
     hosts.push(...await judgeHosts(await recordsOf(keys, signs, patterns), signs));
   }
+  hosts.sort((a, b) => Boolean(b.absence) - Boolean(a.absence));
   return STATES.flatMap(state => hosts.filter(host => host.state === state));
 }
 
@@ -145,6 +152,7 @@ function hostRow(host, site) {
   return h("div.host", h("div", h("b", hostLink(name)), version && [" ", h("small", version)]), h(`span.state.${TONES[state]}`, state), h("div.stack",
     state === "silent" && h("p", "No agent reports from this host. Its last report:"),
     pause && h("p", pause),
+    state !== "silent" && host.absence && h("p.note.warn", host.absence),
     signingNotes(host, site),
     wrong.slice(0, ROWS).map(reason),
     wrong.length > ROWS && h("p", `and ${number(wrong.length - ROWS)} more`),

@@ -1,53 +1,14 @@
-"""When a host is out of its balancers. Each command of a service notes which hosts have the drain's file at that moment."""
+"""When a host is out of its balancers."""
 
 import json
 import pathlib
 import unittest
 
 from cluster import until
-from secure_lab import Agent, read
+from drain_lab import DrainLab
+from secure_lab import Agent
 from site_folder import write_files
 from site_lab import LIMIT_S, REFUSED, SiteLab
-
-TEMPLATE = '{{getv "/web/%s"}}\n'
-
-
-class DrainLab(SiteLab):
-    def start(self, *names):
-        for name in names:
-            self.join(name, allows=("--services-from-store", *self.flags(name)))
-
-    def flags(self, host):
-        return "--drain-file", f"{self.folder}/{host}.out"
-
-    def noting(self, name, key="a", more="drain = 300ms", host="{{.host}}"):
-        """`verify` fails for the value "wrong"."""
-        file = f"{self.folder}/{host}/{name}"
-        note = f"echo {name} %s {host} $(cat {file}) $(cd {self.folder}; ls *.out 2>/dev/null) >>{self.folder}/notes"
-        return {f"web/templates/{name}": TEMPLATE % key,
-                f"web/conf.d/{name}.conf": f"[service]\nshell = yes\nreload = {note % 'reload'}\n"
-                                           f"verify = {note % 'verify'}; ! grep wrong {file}\nverify_timeout = 500ms\nverify_interval = none\n"
-                                           f"settle = 200ms\n{more}\n[file main]\nsrc = {name}\ndest = {self.folder}/{{{{.host}}}}/{name}\nkeys = /web/{key}\n"}
-
-    def change(self, a, b="one", **more):
-        self.forget()
-        self.write({"values.yaml": f"web: {{a: {a}, b: {b}}}\n"})
-        return self.apply(**more)
-
-    def forget(self):
-        pathlib.Path(self.folder, "notes").write_text("", encoding="utf-8")
-
-    def notes(self, step, service="app"):
-        """Host, value and the drained hosts."""
-        lines = [line.split() for line in read(self.folder, "notes").splitlines()]
-        return [(host, value, [file.removesuffix(".out") for file in out]) for name, kind, host, value, *out in
-                (line for line in lines if len(line) > 3) if (name, kind) == (service, step)]
-
-    def drained(self):
-        return sorted(path.stem for path in pathlib.Path(self.folder).glob("*.out"))
-
-    def healthy(self):
-        return sorted(line.split()[1] for line in self.run("catalog").splitlines() if "passing" in line)
 
 
 class WholeHosts(unittest.TestCase):
@@ -115,36 +76,89 @@ class WholeHosts(unittest.TestCase):
         until(LIMIT_S, "the late host has the version", lambda: lab.files() == ["two", "two"] and lab.notes("reload"))
         self.expect_each_reload_alone(lab, "two", "b")
 
-    def test_a_file_that_cannot_be_made_is_named_also_after_a_failure(self):
+    def test_a_file_that_cannot_be_made_fails_the_plan_but_no_rollback(self):
         lab = self.start("a", "b")
-        for host in "ab":
-            pathlib.Path(lab.folder, f"{host}.out").mkdir()
-        self.assertRegex(lab.change("wrong", code=REFUSED), r"untested app on .: not drained, since cannot create .*out: Is a directory")
+        lab.change("two")
+        until(LIMIT_S, "all hosts are in", lambda: not lab.drained())
+        pathlib.Path(lab.folder, "a.out").mkdir()
+        self.assertRegex(lab.change("three", code=REFUSED), r"cannot leave its balancers.*cannot create .*a.out: Is a directory")
+        self.assertEqual(lab.notes("reload"), [])
+        self.assertRegex(lab.run("rollback", "1"), r"untested app on a: not drained, since cannot create .*out: Is a directory")
+
+    def test_the_second_host_waits_until_the_first_serves(self):
+        lab = self.start("a", "b", more="drain = 1s")
+        self.assertRegex(lab.change("two"), r"waiting  (a .* when b|b .* when a) serves again")
+        self.expect_each_reload_alone(lab, "two", "ab")
+
+    def test_a_put_beside_an_apply_leaves_a_host_in(self):
+        lab = self.start("a", "b")
+        lab.write(lab.noting("proxy", key="c") | {"values.yaml": "web: {a: one, b: one}\n"})
+        lab.run("put", "/web/c", "one")
+        lab.apply()
+        lab.run("put", "/web/c", "put")
+        until(LIMIT_S, "the put drains a host", lab.drained)
+        self.assertNotIn("not drained", lab.change("two"))
+        until(LIMIT_S, "the put has arrived", lambda: lab.files("proxy") == ["put", "put"] and not lab.drained())
+        reloads = lab.notes("reload") + lab.notes("reload", "proxy")
+        self.assertEqual([note for note in reloads if note[2] != [note[0]]], [])
+
+    def test_a_host_with_another_dead_service_is_no_substitute(self):
+        lab = self.start("a", "b")
+        lab.write({"web/templates/proxy": "proxy\n",
+                   "web/conf.d/proxy.conf": f"[service]\nreload = true\nverify = test ! -e {lab.folder}/{{{{.host}}}}.dead\nverify_timeout = 300ms\n"
+                                            f"verify_interval = 1s\ndrain = 300ms\n[file main]\nsrc = proxy\ndest = {lab.folder}/{{{{.host}}}}/proxy\n"})
+        lab.apply()
+        pathlib.Path(lab.folder, "b.dead").touch()
+        until(LIMIT_S, "b is down", lambda: "1 down" in lab.run("hosts", code=(0, 1, 6, 7)))
+        line = "untested app on a: not drained, since no other host with this service is well\n"
+        self.assertIn(line, lab.change("two"))
+        self.assertIn(line, lab.run("put", "/web/a", "put", "--wait"))
+        self.assertEqual([note for note in lab.notes("reload") if note[0] == "a"], [("a", "two", []), ("a", "put", [])])
+
+    def test_a_forced_rollback_drains_no_host(self):
+        lab = self.start("a", "b")
+        lab.change("two")
+        lab.forget()
+        self.assertIn("untested app on a, b: not drained, since the rollback has --write-first", lab.run("rollback", "1", "--write-first"))
+        self.assertEqual(sorted(lab.notes("reload")), [("a", "one", []), ("b", "one", [])])
+
+    def test_a_new_host_is_out_until_its_services_have_passed(self):
+        lab = self.start("a", "b")
+        lab.write({"web/templates/slow": "slow\n",
+                   "web/conf.d/slow.conf": f"[service]\nshell = yes\nreload = while [ -e {lab.folder}/hold ]; do sleep 0.05; done\ndrain = 300ms\n"
+                                           f"[file main]\nsrc = slow\ndest = {lab.folder}/{{{{.host}}}}/slow\n"})
+        lab.apply()
+        hold = pathlib.Path(lab.folder, "hold")
+        hold.touch()
+        lab.start("c")
+        until(LIMIT_S, "its first service has reloaded", lambda: ("c", "one", ["c"]) in lab.notes("reload"))
+        until(LIMIT_S, "the host says why it is out", lambda: "it is new, and slow has yet to pass" in lab.run("hosts", "c", code=(0, 1, 6, 7)))
+        self.assertEqual(lab.drained(), ["c"])
+        hold.unlink()
+        until(LIMIT_S, "it is in", lambda: not lab.drained())
 
     def test_a_pause_a_stop_and_a_kill_leave_no_host_out(self):
-        lab = self.start("a", "b")
-        lab.write(lab.noting("app", more="drain = 10m") | {"values.yaml": "web: {a: two, b: one}\n"})
-
         def interrupt(how):
-            process = lab.start_apply("--yes")
-            agent = next(a for a in lab.agents if a.name == until(LIMIT_S, "a host is out", lab.drained)[0])
-            how(agent)
-            until(LIMIT_S, "the host is in again", lambda: agent.name not in lab.drained())
-            lab.kill_apply(process)
-            return agent
+            """A returned host would need twice this drain until it serves, so each way gets new hosts."""
+            with DrainLab() as lab:
+                lab.start("a", "b")
+                lab.write(lab.noting("app", more=""))
+                lab.change("one")
+                lab.write(lab.noting("app", more="drain = 10m") | {"values.yaml": "web: {a: two, b: one}\n"})
+                process = lab.start_apply("--yes")
+                agent = next(a for a in lab.agents if a.name == until(LIMIT_S, "a host is out", lab.drained)[0])
+                how(lab, agent)
+                until(LIMIT_S, "the host is in again", lambda: agent.name not in lab.drained())
+                lab.kill_apply(process)
 
-        def restart(agent):
+        def kill(lab, agent):
+            agent.process.kill()
+            agent.process.wait()
             agent.start("--services-from-store", *lab.flags(agent.name))
 
-        paused = interrupt(lambda agent: lab.run("pause", agent.name, "-m", "test"))
-        until(LIMIT_S, "all hosts are in", lambda: not lab.drained())
-        lab.run("unpause", paused.name)
-        stopped = interrupt(lambda agent: agent.stop())
-        until(LIMIT_S, "all hosts are in", lambda: not lab.drained())
-        restart(stopped)
-        until(LIMIT_S, "both hosts are ok", lambda: "2 ok" in lab.run("status", code=(0, 1, 6, 7)))
-        interrupt(lambda agent: (agent.process.kill(), agent.process.wait(), restart(agent)))
-        self.assertEqual(lab.files(), ["one", "one"])
+        interrupt(lambda lab, agent: lab.run("pause", agent.name, "-m", "test"))
+        interrupt(lambda _, agent: agent.stop())
+        interrupt(kill)
 
     def test_local_services_drain_too(self):
         lab = self.enterContext(DrainLab())
@@ -212,6 +226,14 @@ class Mistakes(unittest.TestCase):
         self.assertIn("verify asks http://localhost:8080/health, which", self.check("verify = http://localhost:8080/health", 2))
         self.assertIn("verify asks localhost:8080/health, which", self.check("verify = curl -f localhost:8080/health", 2))
         self.check("verify = http://localhost:9000/health http://localhost:8080/", 0)
+
+    def test_health_is_a_url_a_path_or_none(self):
+        for option in "http://localhost:8080/up", "/up", "none":
+            self.check(f"health = {option}\nverify = http://localhost:8080/", 0)
+        self.assertIn("app.conf:4: error: health takes a URL such as", self.check("health = localhost/up", 2))
+        self.assertIn("a path in health needs a URL in verify", self.check("health = /up", 2))
+        self.assertIn("health takes a single URL or path", self.check("health = http://localhost/up 204", 2))
+        self.assertIn("it needs drain, and no announce", self.check("health = none\nannounce = shop\nannounce_port = 80", 2))
 
     def test_the_rollout_must_leave_hosts_in(self):
         for rollout in "all", "canary", "100%":
