@@ -1,10 +1,12 @@
-/* fleet_sim SEEDS [FIRST [puts|applies]]: runs so many seeds, up to the first failure. Each seed
- * makes a fleet that gets puts (fleet.h), and a fleet that gets an apply (apply_sim.h). The last
- * word chooses one of them. A single seed prints each event. */
+/* fleet_sim SEEDS [FIRST [puts|applies|drains]]: runs so many seeds, up to the first failure. Each
+ * seed makes a fleet that gets puts (fleet.h), a fleet that gets an apply (apply_sim.h), and a fleet
+ * behind a balancer (drain_sim.h). The last word chooses one of them. A single seed prints each
+ * event. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "apply_sim.h"
+#include "drain_sim.h"
 #include "fleet.h"
 #include "log.h"
 
@@ -58,6 +60,11 @@ static bool has_all_events(const struct apply_totals *t)
     return true;
 }
 
+static bool is_chosen(const char *only, const char *fleet)
+{
+    return only[0] == '\0' || strcmp(only, fleet) == 0;
+}
+
 int main(int argc, char **argv)
 {
     uint64_t count = argc > 1 ? strtoull(argv[1], NULL, 10) : 0;
@@ -65,26 +72,34 @@ int main(int argc, char **argv)
     const char *only = argc > 3 ? argv[3] : "";
     uint64_t n = 0, n_failed = 0;
     struct apply_totals applies = {0};
+    struct drain_totals drains = {};
 
     if (count == 0) {
         (void)fputs(
-            "usage: fleet_sim SEEDS [FIRST [puts|applies]]; with 1 seed it prints each event\n",
+            "usage: fleet_sim SEEDS [FIRST [puts|applies|drains]]; with 1 seed it prints each event\n",
             stderr);
         return 2;
     }
     log_set_level(LOG_LEVEL_ERROR);
     for (; n < count && n_failed == 0; n++) {
-        if (strcmp(only, "applies") != 0) {
+        if (is_chosen(only, "puts")) {
             n_failed += !world_run(first + n, count == 1);
         }
-        if (strcmp(only, "puts") != 0) {
+        if (is_chosen(only, "applies")) {
             n_failed += !apply_sim_run(first + n, count == 1, &applies);
+        }
+        if (is_chosen(only, "drains")) {
+            n_failed += !drain_sim_run(first + n, count == 1, &drains);
         }
     }
     (void)printf("%" PRIu64 " seeds, %" PRIu64 " violations\n", n, n_failed);
     print_totals(&applies);
+    drain_totals_print(&drains);
     if (n_failed > 0) {
         return 1;
     }
-    return n >= SEEDS_FOR_ALL_EVENTS && only[0] == '\0' && !has_all_events(&applies);
+    if (n < SEEDS_FOR_ALL_EVENTS || only[0] != '\0') {
+        return 0;
+    }
+    return !has_all_events(&applies) || !drain_totals_are_complete(&drains);
 }
