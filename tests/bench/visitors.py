@@ -2,6 +2,7 @@
 """Counts the requests that visitors lose during four changes: without a drain, with the drain's file, and with the catalog.
 
 Three hosts run nginx and an application under systemd, behind an HAProxy that repeats no request (shop_fleet.py).
+Then it plays the hard scenes of shop_scenes.py, such as a balancer of TCP and a host that is down.
 Ansible makes the good restart too, with a drain by HAProxy's socket. Needs root, and nothing else may run."""
 
 import argparse
@@ -13,6 +14,7 @@ import time
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent / "integration/lib"))
 from shop_fleet import DRAINS, UNIT, ShopCase
+from shop_scenes import HardShop
 
 PLAY = """- hosts: all
   gather_facts: false
@@ -93,13 +95,33 @@ def run_side(drain, runs):
         shop.doCleanups()
 
 
+def run_scenes(runs, count):
+    shop = HardShop()
+    results = {}
+    try:
+        shop.open_hard_shop(count)
+        for _ in range(runs):
+            for name, scene in shop.scenes().items():
+                answers, said = scene()
+                named = sorted(set(re.findall(r"^untested \S+ on (.+?): not drained", said, re.MULTILINE)))
+                results.setdefault(name, []).append(f"{answers['lost']} of {sum(answers.values())}" + "".join(f" (untested: {n})" for n in named))
+    finally:
+        shop.doCleanups()
+    for name, losses in results.items():
+        print(f"{count} hosts  {name:24} lost: {', '.join(losses)}", flush=True)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--runs", type=int, default=3)
-    parser.add_argument("--drain", choices=DRAINS, action="append", help="by default all three")
+    parser.add_argument("--drain", choices=[*DRAINS, "scenes"], action="append", help="by default all")
+    parser.add_argument("--hosts", type=int, default=3, help="in the scenes")
     given = parser.parse_args()
-    for drain in given.drain or DRAINS:
-        run_side(drain, given.runs)
+    for drain in given.drain or [*DRAINS, "scenes"]:
+        if drain == "scenes":
+            run_scenes(given.runs, given.hosts)
+        else:
+            run_side(drain, given.runs)
 
 
 if __name__ == "__main__":

@@ -65,7 +65,7 @@ UNIT = '[Service]\nExecStart=/usr/local/bin/app {{value "/app/release"}}\nRestar
 NGINX = """server {
     listen 8080;
     access_log off;
-    location = /health { if (-f /run/decree/drained) { return 503; } return 200; }
+    location = /health { open_file_cache off; if (-f /run/decree/drained) { return 503; } return 200; }
     location / { proxy_pass http://127.0.0.1:{{value "/web/upstream"}}; }
 }
 """
@@ -96,7 +96,7 @@ listen shop
     bind :8001
     balance roundrobin
 """
-CHECKED_SERVERS = "    option httpchk GET /health\n    default-server check inter 500ms fall 2 rise 2\n"
+CHECKED_SERVERS = "    mode %s\n    option httpchk GET /health\n    default-server check %s\n"
 BALANCER = {
     "lb/conf.d/haproxy.conf": "[service]\ncheck = haproxy -c -f /etc/haproxy/haproxy.cfg\nreload = systemd:reload-or-restart haproxy\n"
                               "update = haproxy:/run/haproxy/admin.sock\n[file main]\nsrc = haproxy.cfg.tmpl\ndest = /etc/haproxy/haproxy.cfg\n",
@@ -126,26 +126,32 @@ class ShopCase(FleetCase):
             wait(self.first, "decree get _decree/hosts/lb1 | grep takes_site")
             self.apply(BALANCER)
         else:
-            servers = "".join(f"    server {host.name} {host.address}:8080\n" for host in self.webs)
-            self.balancer.write("/etc/haproxy/haproxy.cfg", HAPROXY + CHECKED_SERVERS + servers)
-            self.balancer.run("systemctl restart haproxy")
+            self.start_haproxy()
 
-    def await_all_servers(self):
+    def start_haproxy(self, mode="http", checks="inter 500ms fall 2 rise 2"):
+        servers = "".join(f"    server {host.name} {host.address}:8080\n" for host in self.webs)
+        self.balancer.write("/etc/haproxy/haproxy.cfg", HAPROXY + CHECKED_SERVERS % (mode, checks) + servers)
+        self.balancer.run("systemctl restart haproxy")
+
+    def await_servers(self, hosts=None):
+        """By default all hosts."""
         def serving():
             pages = self.balancer.run("curl -sm 5 -w '\\n' '127.0.0.1:8001/[1-9]'", check=False).stdout
             return {line.split()[0] for line in pages.splitlines() if line.strip()}
-        until(WAIT_S, "HAProxy serves from all hosts", lambda: serving() == {host.name for host in self.webs}, 0.2)
+        until(WAIT_S, "HAProxy serves from these hosts", lambda: serving() == {host.name for host in hosts or self.webs}, 0.2)
 
     @contextlib.contextmanager
-    def visitors(self):
-        """Gives a dictionary. Afterwards it counts the answers, such as "web1 first", and "lost"."""
-        self.await_all_servers()
+    def visitors(self, before=None, after=None):
+        """Gives a dictionary. Afterwards it counts the answers, such as "web1 first", and "lost".
+
+        `before` and `after` are the hosts that serve then, by default all."""
+        self.await_servers(before)
         answers = {"lost": 0}
         with subprocess.Popen([*self.balancer.prefix, "/usr/bin/python3", "/srv/visitors.py"], env=ENVIRONMENT,
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
             time.sleep(1)  # slow requests are then under way
             yield answers
-            self.await_all_servers()
+            self.await_servers(after)
             answers.update(json.loads(process.communicate(timeout=WAIT_S)[0]))
 
     def changes(self, release):
