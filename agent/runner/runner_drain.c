@@ -18,19 +18,21 @@ static bool is_forced(const struct runner *r)
     return r->cycle.values.wish.is_revert && proof != nullptr && proof->is_forced;
 }
 
-/* Only a reload of nginx or HAProxy is known to spare the open connections. Before a rollback it is
- * not known which files change, so all commands count. */
+/* Only a service that does nothing but reload nginx or HAProxy is known to spare the visitors on
+ * open connections. */
 static bool may_restart(const struct runner *r)
 {
-    const enum attempt_state state = r->cycle.attempt.state;
-    const bool knows_files =
-        (state == ATTEMPT_READY || state == ATTEMPT_DRAINING) && r->job.change.s != nullptr;
-    const struct change any = {.s = r->s};
+    const struct service *s = r->s;
 
-    if (r->terms.policy.is_restart || reload_guard_program_of(r->s->reload.argv) == nullptr) {
+    if (r->terms.policy.is_restart || service_owns_units(s)) {
         return true;
     }
-    return reloads_restart(knows_files ? &r->job.change : &any, r->installed);
+    for (size_t i = 0; i < s->n_files; i++) {
+        if (s->files[i].reload.argv != nullptr) {
+            return true;
+        }
+    }
+    return reload_guard_program_of(s->reload.argv) == nullptr || s->reload.units.restarts;
 }
 
 void runner_claim_drain(struct runner *r)
