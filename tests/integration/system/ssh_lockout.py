@@ -14,7 +14,7 @@ class Lockout(LockoutCase):
             self.type(*words, "--ssh", "shared")
             return self.count_logins() - before
 
-        apply = "apply", str(self.lab.site), "--yes"
+        apply = "apply", str(self.lab.site), "--yes", "--base=1"
         self.lab.write({"values.yaml": "web/a: two"})
         self.assertEqual(logins_of(*apply), 1)
         self.set_keys(self.keys + "# more\n")

@@ -9,7 +9,7 @@ class Script(ScriptCase):
     def test_only_a_change_of_such_files_logs_in_past_the_shared_connection(self):
         def logins_of_an_apply():
             before = self.count_logins()
-            self.apply("--ssh", "shared")
+            self.apply("--ssh", "shared", "--base=1")
             return self.count_logins() - before
 
         self.lab.write({"values.yaml": "web/a: two"})
