@@ -841,7 +841,8 @@ void turn_heed_deadline(struct coordinator *c, struct apply_host *h, uint64_t no
         : "timed out waiting for its result; a command may hang";
     const bool is_paused = h->turn.paused_ms != 0 && now_ms >= h->turn.paused_ms + PAUSE_MS;
 
-    if (!is_at_work(h) || (!is_paused && !has_waited(h, time_for_result_ms(c, h, now_ms), now_ms))) {
+    if (!is_at_work(h) ||
+        (!is_paused && !has_waited(h, time_for_result_ms(c, h, now_ms), now_ms))) {
         return;
     }
     if (h->turn.state == TURN_RETURNING) {

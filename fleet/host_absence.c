@@ -12,9 +12,9 @@ void host_absence_write(const struct host_absence *absence, json_t *head)
         return;
     }
     (void)json_object_set_new(head, "drain",
-        json_pack("{s:s, s:s, s:o, s:I, s:I}", "state", state_names[absence->state], "cause", host_absence_causes[absence->cause], "reason",
-            text_json(absence->reason), "since_ms", (json_int_t)absence->since_ms, "drain_ms",
-            (json_int_t)absence->drain_ms));
+        json_pack("{s:s, s:s, s:o, s:I, s:I}", "state", state_names[absence->state], "cause",
+            host_absence_causes[absence->cause], "reason", text_json(absence->reason), "since_ms",
+            (json_int_t)absence->since_ms, "drain_ms", (json_int_t)absence->drain_ms));
 }
 
 struct host_absence host_absence_read(struct arena *a, const json_t *head)

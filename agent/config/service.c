@@ -4,9 +4,9 @@
 #include <errno.h>
 
 #include "argv.h"
-#include "reload_guard.h"
 #include "gopath.h"
 #include "hook.h"
+#include "reload_guard.h"
 #include "scope.h"
 #include "service_job.h"
 #include "signed_values.h"
@@ -255,7 +255,7 @@ static bool has_own_reloads_of(const struct service *s, const struct service *ot
     bool ret = true;
 
     for (const struct service_file *f = other->files; ret && f < other->files + other->n_files;
-         f++) {
+        f++) {
         ret = f->reload.argv == NULL;
         for (size_t i = 0; i < s->n_files && !ret; i++) {
             ret = argv_equal(s->files[i].reload.argv, f->reload.argv);

@@ -105,18 +105,18 @@ struct service_file {
     char *src;        /* path of the template or of the copy; the target of a link */
     struct buf *copy; /* a reference; unless it is a template. Of a tree's link: the target */
     struct tree named_copies; /* if src has SERVICE_SET_NAME: the contents by each fitting name */
-    char *tree;       /* the name of its [tree NAME], or NULL */
-    char *tree_dest;  /* the dest of that tree, with a slash at its end */
+    char *tree;               /* the name of its [tree NAME], or NULL */
+    char *tree_dest;          /* the dest of that tree, with a slash at its end */
     char *dest; /* absolute, without empty, "." and ".." components; of a set: with SERVICE_SET_NAME
                  */
     char *each; /* of a set: a full key without a slash at its end; each key directly below it makes
                    a file. NULL for a single file */
     struct service_job *job; /* a reference, or NULL; the service of a job follows its timer */
-    char *when; /* the key of its condition, without the prefix; or NULL */
+    char *when;              /* the key of its condition, without the prefix; or NULL */
     struct file_hosts hosts;
-    char *unit; /* of a [unit NAME]: the name of the unit, also for a drop-in; else NULL */
-    char *instances; /* of a template unit: the key of their list, without the prefix; or NULL */
-    char *name_field;            /* of a set: the field with the name of a member, or NULL */
+    char *unit;       /* of a [unit NAME]: the name of the unit, also for a drop-in; else NULL */
+    char *instances;  /* of a template unit: the key of their list, without the prefix; or NULL */
+    char *name_field; /* of a set: the field with the name of a member, or NULL */
     struct template_filter filter; /* of a set: its `when` for each entry; the texts are owned */
     struct owner_names owners;
     struct taken_names taken;
@@ -129,18 +129,18 @@ struct service_file {
     struct command reload;   /* in the place of the service's reload, for this file */
     struct command check; /* of this file alone: its words are templates with {{.src}}, the staged
                              file, and {{.dest}} */
-    struct template *template; /* owned; may have other owners. Of the other kinds: empty */
-    enum template_dialect dialect;          /* the loader parses the template with these three */
+    struct template *template;     /* owned; may have other owners. Of the other kinds: empty */
+    enum template_dialect dialect; /* the loader parses the template with these three */
     char *left_delimiter, *right_delimiter; /* owned, or NULL */
     int line, src_line;                     /* of the section, and of its option for `src` */
     bool makes_dir;                         /* a missing directory of dest is made */
     bool skips_failed;                      /* of a set: a member that fails is left out */
-    bool finds_keys;   /* it lists no keys: its template names them, also while it renders */
-    bool reads_shapes; /* it uses `value`, as a function, as a field or for its members */
+    bool finds_keys;      /* it lists no keys: its template names them, also while it renders */
+    bool reads_shapes;    /* it uses `value`, as a function, as a field or for its members */
     bool has_value_field; /* of a set: its template has {{.value}} */
     bool reloads_each;    /* its reload names SERVICE_DEST, and runs once for each file */
-    bool is_shadowed;  /* of a tree: a section has the same dest, and wins unless it is off */
-    bool keeps_backup; /* the previous file stays as DEST.bak */
+    bool is_shadowed;     /* of a tree: a section has the same dest, and wins unless it is off */
+    bool keeps_backup;    /* the previous file stays as DEST.bak */
 };
 
 static inline bool service_file_copies_by_name(const struct service_file *f)
@@ -228,18 +228,18 @@ struct service {
     size_t n_minimums;
     struct service_instances min_instances;
     /* The words of these commands are not templates: braces stay as they are. */
-    struct command check;  /* of all files together */
-    struct command reload; /* timeout_ms is 0 unless configured: a restart may take minutes */
-    struct command verify; /* repeated after the reload until it succeeds or timeout_ms is over */
+    struct command check;   /* of all files together */
+    struct command reload;  /* timeout_ms is 0 unless configured: a restart may take minutes */
+    struct command verify;  /* repeated after the reload until it succeeds or timeout_ms is over */
     struct command restart; /* for `decree restart`; it has the timeout of reload */
     struct service_proxy proxy;
     char *health; /* owned; the option as health_option.h describes it, or NULL */
     struct announce_spec announce;
     struct rollout_policy rollout;
     struct service_delays delays;
-    bool reads_time;             /* a template may print it */
-    bool has_stamp;              /* a template prints it */
-    char *order;        /* owned; the label of this host in the order of a rollout, or NULL */
+    bool reads_time; /* a template may print it */
+    bool has_stamp;  /* a template prints it */
+    char *order;     /* owned; the label of this host in the order of a rollout, or NULL */
     unsigned shrink_max_percent; /* refuses a file with a larger loss of lines; 100:
                                     never refused */
     bool repairs_drift;          /* files that somebody changed are written again */

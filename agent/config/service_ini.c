@@ -179,9 +179,9 @@ static int begin_section(struct parser *p, const char *header)
         return -EINVAL;
     }
     name += strspn(name, " \t");
-    p->section = strcmp(header, "service") == 0         ? IN_SERVICE
-        : name[0] == '\0'                               ? IN_NOTHING
-        : section_of(bytes_make(header, len));
+    p->section = strcmp(header, "service") == 0 ? IN_SERVICE
+        : name[0] == '\0'                       ? IN_NOTHING
+                                                : section_of(bytes_make(header, len));
     if (p->section == IN_NOTHING) {
         return fail_section(p, header);
     }
@@ -261,7 +261,8 @@ static int name_keys_of_urls(struct parser *p, const struct str_list *keys)
         _cleanup_free_ char *clean = clean_key(keys->items[i], strlen(keys->items[i]));
 
         if (strcmp(clean, keys->items[i]) != 0) {
-            return fail(p, "verify: '%s' is no single key; write it as /blog/domain", keys->items[i]);
+            return fail(
+                p, "verify: '%s' is no single key; write it as /blog/domain", keys->items[i]);
         }
         if (service_ini_name_key(p, clean, false) < 0) {
             return -EINVAL;
@@ -345,7 +346,8 @@ static int place_check(struct parser *p)
         return fail(p, "%s", e.text);
     }
     if (service_owns_units(s)) {
-        return fail(p, "a [unit] has its own check; in a further check, write the path of the file");
+        return fail(
+            p, "a [unit] has its own check; in a further check, write the path of the file");
     }
     if (!has_single_file(s)) {
         return fail(p,
@@ -504,7 +506,8 @@ static int complete(struct parser *p)
         split(p, &p->verify, &s->verify) < 0 || split_own_reloads(p) < 0) {
         return -EINVAL;
     }
-    if (complete_restart(p) < 0 || check_drain(p) < 0 || check_health(p) < 0 || check_proxy(p) < 0) {
+    if (complete_restart(p) < 0 || check_drain(p) < 0 || check_health(p) < 0 ||
+        check_proxy(p) < 0) {
         return -EINVAL;
     }
     if (service_ini_add_generated(p) < 0) {

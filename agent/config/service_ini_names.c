@@ -555,7 +555,8 @@ static bool takes_text(const struct row *row)
 {
     static int (*const setters[])(struct parser *p, const char *value) = {set_scopes, set_keys,
         service_ini_set_src, service_ini_set_copy, service_ini_set_link, service_ini_set_dest,
-        set_each, set_prefix, set_when, set_health, set_pidfile, set_update, service_ini_set_instances};
+        set_each, set_prefix, set_when, set_health, set_pidfile, set_update,
+        service_ini_set_instances};
 
     for (size_t i = 0; i < ARRAY_SIZE(setters); i++) {
         if (row->set == setters[i]) {

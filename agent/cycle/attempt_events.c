@@ -134,7 +134,8 @@ static void after_work(const struct attempt_step *s)
 static void on_stop(const struct attempt_step *s)
 {
     const unsigned canceled = IN(STOPPING_UNITS) | IN(CHECKING) | IN(CONTROLLING) | IN(SAMPLING) |
-        IN(BASELINE) | IN(DRAINING) | IN(VERIFYING) | IN(CONFIRMING) | IN(RETURNING) | IN(DIAGNOSING);
+        IN(BASELINE) | IN(DRAINING) | IN(VERIFYING) | IN(CONFIRMING) | IN(RETURNING) |
+        IN(DIAGNOSING);
     enum attempt_state state = s->a->state;
 
     if ((canceled >> state & 1) != 0) {

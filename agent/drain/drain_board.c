@@ -1,4 +1,4 @@
-/* A single transaction writes all keys of the host, and reads those of the others. So the tickets
+/* A single transaction writes all keys of the host, and reads the keys of its peers. So the tickets
  * have the same order in all pools, and no two hosts wait for each other. */
 #include "drain_board.h"
 
@@ -33,7 +33,7 @@ static void replace_list(struct str_list *list, struct str_list new_consume)
     *list = new_consume;
 }
 
-/* ---- the posts of the others ---- */
+/* ---- the posts of the peers ---- */
 
 static void forget_posts(struct drain_board *b)
 {
@@ -148,8 +148,8 @@ struct drain_verdict drain_board_judge(
                 .ticket = field_count(post, "ticket")};
         }
     }
-    const struct drain_verdict verdict = drain_rule_judge(&(struct drain_question){
-        notice->asked_pools, notice->post.is_well, b->ticket, peers, n});
+    const struct drain_verdict verdict = drain_rule_judge(
+        &(struct drain_question){notice->asked_pools, notice->post.is_well, b->ticket, peers, n});
 
     if (verdict.answer == DRAIN_MUST_WAIT && b->watch == nullptr) {
         follow_posts(b);

@@ -32,10 +32,10 @@ struct drain_board {
     struct v3_request *request;
     uv_timer_t timer;         /* runs during the pause after a failure */
     struct str_list keys;     /* of this host, which the store may have */
-    struct str_list new_keys; /* those that the request puts */
+    struct str_list new_keys; /* the keys in the request under way */
     struct str_list ranges;   /* the prefixes of the keys that it reads */
     int64_t question, ticket; /* a ticket is the revision of the first write of its question */
-    json_t *posts;            /* of the others, by their keys; nullptr unless they are current */
+    json_t *posts;            /* of its peers, by their keys; nullptr unless they are current */
     int64_t revision;         /* at which they were read */
     struct v3_watch *watch;
 };
@@ -45,7 +45,7 @@ void drain_board_init(struct drain_board *b, uv_loop_t *loop);
 void drain_board_close(struct drain_board *b);
 
 /* Brings the store up to date, and returns whether it has this notice. If the post reads, the board
- * then also knows the posts of the others. Call it after each event. */
+ * then also knows the posts of its peers. Call it after each event. */
 bool drain_board_show(struct drain_board *b, const struct drain_notice *notice);
 /* Asks the rule. drain_board_show must have returned true for this notice, whose post reads. A host
  * that must wait gets news of each change. */

@@ -1,5 +1,5 @@
-/* Does the work that the ledger asks for. An exit is named by the key of its instance. The claims of
- * the whole host go on to host_drain.c. */
+/* Does the work that the ledger asks for. An exit is named by the key of its instance. The claims
+ * of the whole host go on to host_drain.c. */
 #include "drains.h"
 
 #include "clock.h"

@@ -37,9 +37,9 @@ struct host_drain {
     char *name; /* owned, as are all texts; or nullptr */
     int64_t lease;
     json_t *proposed;
-    bool had_files;  /* of any service, when the agent started */
-    bool is_new;     /* as NEW_HOST_FILE says */
-    bool has_begun;  /* each service has had its first round */
+    bool had_files; /* of any service, when the agent started */
+    bool is_new;    /* as NEW_HOST_FILE says */
+    bool has_begun; /* each service has had its first round */
     bool has_file;
 
     char *service, *awaited_host;
@@ -167,7 +167,7 @@ static void work(struct host_drain *d, enum host_exit_work what)
     }
 }
 
-/* ---- what the host says ---- */
+/* ---- reports ---- */
 
 static void note_obstacle(struct host_drain *d)
 {

@@ -46,7 +46,7 @@ struct host_drain *host_drain_new(
 /* Brings the host back. The loop must run once more. */
 struct host_drain *host_drain_free(struct host_drain *d);
 
-/* Says what the changes want now. `service` names one of them; it is nullptr without a claim. */
+/* Sets the present claim. `service` names any of its services; it is nullptr without a claim. */
 void host_drain_claim(struct host_drain *d, struct host_claim claim, const char *service);
 /* Says that the state of a service may have changed. */
 void host_drain_wake(struct host_drain *d);

@@ -7,7 +7,7 @@
  *      +-------------------------------+---------------------------- RETURNING
  *
  * Each host *posts* its standing in the store (drain_rule.h). A host that wants to leave adds a
- * ticket, and reads the posts of the others. If the rule lets it go, it first posts that it no
+ * ticket, and reads the posts of its peers. If the rule lets it go, it first posts that it no
  * longer serves, and asks the rule again with what it has read in the same transaction. So of two
  * hosts that decide at the same moment, the later sees the earlier.
  *
@@ -37,7 +37,7 @@ enum drain_phase {
 
 enum drain_obstacle { STAYS_AS_LAST_HOST, STAYS_WITHOUT_STORE, STAYS_BY_FORCE, STAYS_WITHOUT_FILE };
 
-/* What the changes that are under way on a host want, all together. */
+/* The sum of the claims of all changes on a host. */
 struct host_claim {
     bool exists;
     bool is_forced; /* a rollback with --write-first */
@@ -45,11 +45,11 @@ struct host_claim {
     uint64_t wait_ms;
 };
 
-/* What the store shall say about the host. */
+/* The entry of a host in the store. */
 struct drain_post {
     bool is_well, serves;
     int64_t question; /* the number of the question whose ticket the host holds; 0: none */
-    bool reads;       /* the host needs the posts of the others */
+    bool reads;       /* the host needs the posts of its peers */
 };
 
 struct host_exit_facts {
@@ -60,7 +60,7 @@ struct host_exit_facts {
     bool is_in_pool; /* it has the files of a service with a drain */
     struct host_claim claim;
 
-    bool has_answer; /* the store has the present post, and has told the posts of the others */
+    bool has_answer; /* the store has the present post, and has told the posts of its peers */
     enum drain_answer answer;
 
     bool has_file;
@@ -98,7 +98,7 @@ struct host_exit {
     uint64_t recheck_ms;
 };
 
-/* Returns what the store shall say now. Call this before each step: the members has_answer and
+/* Returns the present post of the host. Call this before each step: the members has_answer and
  * answer of the facts refer to its result, and are not read here. */
 struct drain_post host_exit_post(struct host_exit *x, const struct host_exit_facts *f);
 /* Returns the next work. Call it after each event and at the deadline, until it returns

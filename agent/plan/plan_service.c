@@ -8,13 +8,13 @@
 
 #include <errno.h>
 
-#include "drain_file.h"
 #include "argv.h"
 #include "change_edits.h"
 #include "change_hazards.h"
 #include "change_units.h"
 #include "check_run.h"
 #include "crc32c.h"
+#include "drain_file.h"
 #include "edit_advice.h"
 #include "host_record.h"
 #include "job_check.h"
@@ -171,7 +171,8 @@ static void finish(struct plan_service *t, enum plan_result result, const char *
     note = note[0] == '\0' && kept != NULL ? kept : note;
     note = note[0] == '\0' ? strbuf_cstr(&t->due_times) : note;
     if (note[0] == '\0' && result == PLAN_PASSED && t->checks.is_blind) {
-        note = "the check reads none of the changed files, so it runs again after they are replaced";
+        note =
+            "the check reads none of the changed files, so it runs again after they are replaced";
     }
     t->has_line = true;
     t->line.result = result;
@@ -214,8 +215,8 @@ static void describe_units(struct plan_service *t)
     }
 }
 
-/* Such a service takes part in the apply even without a changed file, so that live keys go on flowing
- * into each file while the host holds the version. */
+/* Such a service takes part in the apply even without a changed file, so that live keys go on
+ * flowing into each file while the host holds the version. */
 static bool has_other_paths(const struct plan_service *t)
 {
     const struct change *c = &t->change;
@@ -319,7 +320,8 @@ static void start_job(struct plan_service *t, enum try_state state)
 
 /* ---- steps ---- */
 
-static void add_changed_keys(const struct plan_service *t, const struct service_scopes *list, struct tree *ret)
+static void add_changed_keys(
+    const struct plan_service *t, const struct service_scopes *list, struct tree *ret)
 {
     for (size_t k = 0; k < list->n; k++) {
         const struct tree_span span = scope_span(bytes_str(list->scopes[k]), t->env.changed);
@@ -349,7 +351,8 @@ static bool changes_value_of_urls(const struct plan_service *t)
         (struct view){.s = t->s, .m = t->env.values, .reads = &reads, .result = &unused}, NULL);
     for (size_t i = 0; i < changed.n; i++) {
         const struct bytes key = changed.entries[i].key;
-        const bool is_derived = scope_covers(BYTES_LITERAL(SITE_DERIVED), service_setting_of(t->s, key));
+        const bool is_derived =
+            scope_covers(BYTES_LITERAL(SITE_DERIVED), service_setting_of(t->s, key));
 
         if (!is_derived && service_render_reads(&reads, key)) {
             return true;
@@ -455,7 +458,8 @@ static int check_ignored_keys(struct plan_service *t, const struct readset *read
             return err_set(&t->error, -EINVAL, IGNORED_KEY_FORMAT, key);
         }
         if (!t->question.may_ignore_keys && tree_find(ignored, keys.entries[i].key) == NULL) {
-            return err_set(&t->error, -EINVAL, IGNORED_KEY_FORMAT ". To do without it, add --overwrite", key);
+            return err_set(
+                &t->error, -EINVAL, IGNORED_KEY_FORMAT ". To do without it, add --overwrite", key);
         }
     }
     return 0;
@@ -473,10 +477,11 @@ static void render(struct plan_service *t)
     end_try(t);
     t->state = TRY_RENDERING;
     t->is_concerned = t->env.is_new || t->env.is_retried;
-    rc = t->env.is_retired
-        ? 0
-        : service_render(t->s, (struct render_source){t->env.values, t->lookups, .recall = &recall, .awaits_setup = awaits_setup(t)},
-              &reads, &t->rendered, &t->error);
+    rc = t->env.is_retired ? 0
+                           : service_render(t->s,
+                                 (struct render_source){t->env.values, t->lookups,
+                                     .recall = &recall, .awaits_setup = awaits_setup(t)},
+                                 &reads, &t->rendered, &t->error);
     if (rc != SERVICE_RENDER_WAITS && check_ignored_keys(t, &reads) < 0) {
         rc = -ENODATA;
     }
@@ -498,7 +503,8 @@ static void render(struct plan_service *t)
     } else if (rc < 0) {
         t->is_concerned = t->is_concerned || t->env.sees_changes;
         finish(t, rc == -EAGAIN ? PLAN_NOT_CHECKED : PLAN_REFUSED, t->error.text);
-    } else if (t->is_concerned || t->env.has_new_list || (t->question.wants_edits && t->s->group != NULL)) {
+    } else if (t->is_concerned || t->env.has_new_list ||
+        (t->question.wants_edits && t->s->group != NULL)) {
         compare(t);
     } else {
         finish_silently(t);
@@ -585,8 +591,8 @@ static void check_or_finish(struct plan_service *t, bool wants_check)
     }
 }
 
-/* The host has the files already, as for a renamed service or a new verify. It tests check and verify, but no reload, so it
- * is no canary for hosts whose files change. */
+/* The host has the files already, as for a renamed service or a new verify. It tests check and
+ * verify, but no reload, so it is no canary for hosts whose files change. */
 static void judge_equal_files(struct plan_service *t)
 {
     t->line.canary.branches ^= 1;
@@ -649,8 +655,7 @@ static void judge_files(struct plan_service *t)
     t->line.canary.restarts = t->line.canary.restarts || reloads_restart(c, t->present);
     t->line.canary.restarts = t->line.canary.restarts || t->env.setup == PLAN_SETUP_DUE;
     t->line.canary.pace = reloads_pace(t->s, t->line.canary.restarts);
-    t->line.is_edit =
-        t->job_rc == 0 && c->only_drift && t->question.wants_edits &&
+    t->line.is_edit = t->job_rc == 0 && c->only_drift && t->question.wants_edits &&
         t->s->group != NULL && !loads_edit(t);
     if (t->job_rc == 0) {
         change_note_left_out(c, &t->rendered);
@@ -658,11 +663,12 @@ static void judge_files(struct plan_service *t)
         t->line.canary.branches ^= digest_of_own_changes(c, &t->rendered);
         t->is_unchanged = c->n_changed == 0 && !loads_edit(t);
         t->is_concerned = t->is_concerned || plan_line_has_drift(&t->line, DRIFT_RESTORE) ||
- (t->env.has_new_list && gives_up_files(c));
+            (t->env.has_new_list && gives_up_files(c));
     }
     if (t->line.is_edit && !t->question.repairs) {
         finish_edited(t);
-    } else if (t->is_unchanged && ((c->is_adoption && c->has_new_commands) || takes_part_unchanged(t))) {
+    } else if (t->is_unchanged &&
+        ((c->is_adoption && c->has_new_commands) || takes_part_unchanged(t))) {
         judge_equal_files(t);
     } else if (t->job_rc == 0 && !t->line.is_edit && !loads_edit(t) &&
         (c->n_changed == 0 || c->only_drift)) {
@@ -762,11 +768,12 @@ static void on_present_check(struct service_command *c)
 static void check_present_files(struct plan_service *t)
 {
     const struct service *s = t->s;
-    const struct service_file *only = s->check.argv == NULL && s->files[0].check.argv != NULL ? &s->files[0] : NULL;
+    const struct service_file *only =
+        s->check.argv == NULL && s->files[0].check.argv != NULL ? &s->files[0] : NULL;
     const struct command *check = only != NULL ? &only->check : &s->check;
     const char *dest = only != NULL ? only->dest : NULL;
-    const bool is_file_off = only != NULL && (only->when != NULL || only->hosts.is_off) &&
-        access(dest, F_OK) < 0;
+    const bool is_file_off =
+        only != NULL && (only->when != NULL || only->hosts.is_off) && access(dest, F_OK) < 0;
 
     end_try(t);
     t->line.canary = canary_of(t, &(struct readset){0});

@@ -31,12 +31,12 @@ struct plan_service_env {
     bool repairs_drift; /* of all services */
     bool wants_diff;
     enum plan_sight sight;
-    bool is_new;          /* the definition is proposed too */
-    bool is_retried;      /* the host has failed the current version of it */
-    bool is_off;          /* the present definition is switched off */
-    bool is_restart;      /* it only checks its present files */
-    bool sees_changes;    /* a changed key lies in its scopes */
-    bool is_retired;      /* it has no files any more */
+    bool is_new;       /* the definition is proposed too */
+    bool is_retried;   /* the host has failed the current version of it */
+    bool is_off;       /* the present definition is switched off */
+    bool is_restart;   /* it only checks its present files */
+    bool sees_changes; /* a changed key lies in its scopes */
+    bool is_retired;   /* it has no files any more */
     bool has_new_commands;
     enum plan_setup setup;
     bool is_prepared;           /* as in struct plan_canary */
@@ -47,7 +47,7 @@ struct plan_service_env {
     struct step_files *step;
     struct step_base *step_base;            /* likewise */
     struct other_checks_list *other_checks; /* likewise; NULL if the plan runs no checks */
-    bool only_adds_to_step; /* it runs no check, and its line does not count */
+    bool only_adds_to_step;                 /* it runs no check, and its line does not count */
     /* The keys with these reads that any current service ignores; sorted, and the caller's. */
     struct tree (*list_ignored)(void *data, const struct readset *reads);
     /* Called once, later. The line is borrowed; NULL if no file would change. */

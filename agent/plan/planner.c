@@ -62,8 +62,8 @@ struct planner {
     struct planner_env env;
     int64_t number; /* of the open plan; 0: there is none */
     struct round round;
-    struct proposal *kept;       /* of the open plan, after its answer; or NULL */
-    struct plan_service *trying; /* may be of an earlier round: one check runs at a time */
+    struct proposal *kept;         /* of the open plan, after its answer; or NULL */
+    struct plan_service *trying;   /* may be of an earlier round: one check runs at a time */
     struct other_checks *checking; /* likewise */
     struct answer_sender sender;
     uv_timer_t step_timer, progress_timer, limit_timer;
@@ -224,7 +224,8 @@ static bool sees_changes(const struct proposal *r, const struct service *s)
 /* A late host takes the next version as a whole, with the services of the version that it lacks. */
 static bool is_retried(const struct planner *p, const struct service *s)
 {
-    const struct service_entry *e = p->round.question.wants_control ? service_set_find(p->env.set, s->name) : NULL;
+    const struct service_entry *e =
+        p->round.question.wants_control ? service_set_find(p->env.set, s->name) : NULL;
 
     return e != NULL && service_set_awaits_version(e) != NULL;
 }
@@ -242,7 +243,8 @@ static bool is_restart(const struct plan_question *q)
     return q->restart[0] != '\0';
 }
 
-static void list_other_dests(const struct planner *p, const struct service *s, struct other_dests *ret)
+static void list_other_dests(
+    const struct planner *p, const struct service *s, struct other_dests *ret)
 {
     const struct proposal *x = p->round.proposal;
 
@@ -272,7 +274,8 @@ static struct tree list_ignored(void *data, const struct readset *reads)
     struct tree all = {0};
 
     service_set_for_each (e, p->env.set) {
-        _cleanup_tree_ struct tree keys = signed_render_ignored(e->feed->s, p->round.proposal->values, reads);
+        _cleanup_tree_ struct tree keys =
+            signed_render_ignored(e->feed->s, p->round.proposal->values, reads);
 
         tree_add_all(&all, &keys);
     }
@@ -592,8 +595,8 @@ static void on_progress_timer(uv_timer_t *timer)
 {
     struct planner *p = timer->data;
     const char *host = reporter_held_name(p->env.reporter);
-    _cleanup_free_ char *text = plan_answer_format_working(p->number, p->round.state == PLANNER_WAITING,
-        drains_left_ms(p->env.set->runners.drains));
+    _cleanup_free_ char *text = plan_answer_format_working(
+        p->number, p->round.state == PLANNER_WAITING, drains_left_ms(p->env.set->runners.drains));
 
     if (host != NULL && p->round.state != PLANNER_ANSWERING && !answer_is_under_way(&p->sender)) {
         answer_send(&p->sender, (struct answer){.host = host, .text = text});
@@ -759,8 +762,8 @@ static void begin_round(struct planner *p)
     r->question = plan_question_parse(&r->memory, strbuf_bytes(&open->value), open->mod_revision);
     r->plan_lease = open->lease;
     if (r->question.wants_progress) {
-        (void)uv_timer_start(
-            &p->progress_timer, on_progress_timer, PLAN_PROGRESS_MS, r->question.is_patient ? PLAN_PATIENT_PROGRESS_MS : PLAN_PROGRESS_MS);
+        (void)uv_timer_start(&p->progress_timer, on_progress_timer, PLAN_PROGRESS_MS,
+            r->question.is_patient ? PLAN_PATIENT_PROGRESS_MS : PLAN_PROGRESS_MS);
     } else {
         (void)uv_timer_start(&p->limit_timer, on_limit, PLAN_TIME_MAX_MS, 0);
     }

@@ -118,7 +118,8 @@ static bool heed(struct runner *r, unsigned notices, struct cycle_event *ret)
     }
     const enum attempt_state state = r->cycle.attempt.state;
 
-    return state == ATTEMPT_DRAINING || state == ATTEMPT_RETURNING || instance_check_cancel(&r->instance);
+    return state == ATTEMPT_DRAINING || state == ATTEMPT_RETURNING ||
+        instance_check_cancel(&r->instance);
 }
 
 /* Starts the work of an action. Returns true if the work has ended at once, with its event in

@@ -25,7 +25,7 @@ struct tryouts {
     bool drains_back;  /* the rollback waits for the drains */
     bool has_returned; /* the host has passed its tests, and the turn has ended its drains */
     bool is_returning; /* and it waits for its health URL */
-    /* What the ended drains of this turn have left to say, with the memory of the texts. */
+    /* The warnings from the ended drains of this turn, with the memory of the texts. */
     struct call_gaps undrained, unproven;
     struct arena memory;
     uint64_t began_ms; /* when the last service was added, in wall time */
@@ -49,9 +49,9 @@ void tryouts_prepare(
 /* Drains the services that are ready to swap. All wait for the longest drain before the first
  * swap, since they may share a program. Returns whether they must still wait. */
 bool tryouts_drain(struct tryouts *h);
-/* Ends the drains, so that the host gets requests again. Returns HEALTH_PENDING until its health URL
- * has passed, and HEALTH_FAILED if it does not; *ret_cause then says why. Call it after each event
- * until then. */
+/* Ends the drains, so that the host gets requests again. Returns HEALTH_PENDING until its health
+ * URL has passed, and HEALTH_FAILED if it does not; *ret_cause then says why. Call it after each
+ * event until then. */
 enum health_state tryouts_return(struct tryouts *h, const char **ret_cause);
 /* For a late host: as drains_note_gap. */
 void tryouts_note_drain_gap(const struct tryouts *h, int64_t revision);

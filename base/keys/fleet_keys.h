@@ -71,7 +71,8 @@ static inline bool fleet_grant_is_wide(const char *prefix)
 /* After FLEET_TURNS "/_group/GROUP": the hosts that take a tested version after its write. Each key
  * has the lease of a host. No service has such a name.
  *
- *     /.late/hosts/NAME   it waits for its turn, or has it; the value is its `order`, or FLEET_LAST_ORDER
+ *     /.late/hosts/NAME   it waits for its turn, or has it; the value is its `order`, or
+ * FLEET_LAST_ORDER
  *     /.late/order        while it exists, hosts with a later `order` wait
  *     /.late/passed       the revision of the version that a late host has passed */
 #define FLEET_LATE "/.late/"

@@ -51,7 +51,8 @@ static void foresee_last_hosts(struct apply *a)
         for (size_t i = 0; i < h->drained.n; i++) {
             const char *name = h->drained.items[i];
 
-            if (may_be_well(fleet_find(&a->store.fleet, host), name) && is_last_host(a, host, name)) {
+            if (may_be_well(fleet_find(&a->store.fleet, host), name) &&
+                is_last_host(a, host, name)) {
                 note_skipped(a, strchr(name, '/') + 1, host, DRAIN_LAST_HOST_TEXT);
             }
         }

@@ -43,7 +43,7 @@ struct shell {
     /* For the hosts called up to this time, the output has named the slow hosts. */
     uint64_t named_call_ms;
     uint64_t named_drain_ms, named_url_ms; /* likewise, a wait for another host, and for a URL */
-    uint64_t presence_ms; /* when to check for departed hosts again */
+    uint64_t presence_ms;                  /* when to check for departed hosts again */
     /* Among the hosts called up to this time, the output has named the silent hosts. */
     uint64_t named_silence_ms;
     bool has_named_first;

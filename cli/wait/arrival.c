@@ -7,10 +7,10 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "drain_rule.h"
 #include "clock.h"
 #include "colour.h"
 #include "commands.h"
+#include "drain_rule.h"
 #include "fleet_keys.h"
 #include "hint.h"
 #include "host_watch.h"
@@ -306,7 +306,8 @@ static void print_drain_gaps(const json_t *gaps)
         _cleanup_free_ char *names = names_brief(json_object_get(gap, "hosts"));
 
         colour_print_state(stdout, BYTES_LITERAL("untested"));
-        text_printf(stdout, " %s on %s: %s", v3_text(gap, "service"), names, v3_text(gap, "reason"));
+        text_printf(
+            stdout, " %s on %s: %s", v3_text(gap, "service"), names, v3_text(gap, "reason"));
         (void)putchar('\n');
     }
 }
@@ -414,8 +415,8 @@ static int conclude(struct waiting *w, enum outcome outcome, json_t *result)
     gaps = drain_gaps_json(&w->all);
     hidden = hidden_json(&w->all);
     (void)json_object_set_new(result, "arrival",
-        json_pack("{s:s, s:o, s:I, s:o, s:s*, s:O*, s:o*, s:O*}", "outcome", names[outcome], "revision",
-            v3_from_int(w->a->change.revision), "took_ms",
+        json_pack("{s:s, s:o, s:I, s:o, s:s*, s:O*, s:o*, s:O*}", "outcome", names[outcome],
+            "revision", v3_from_int(w->a->change.revision), "took_ms",
             (json_int_t)(clock_boot_ms() - w->began_ms), "hosts", hosts_json(&w->all), "why", why,
             "hidden", json_object_size(hidden) > 0 ? hidden : NULL, "unchanged",
             is_idle ? json_true() : NULL, "untested", json_array_size(gaps) > 0 ? gaps : nullptr));

@@ -1,7 +1,7 @@
 /* A fleet behind a balancer. Each host runs the real way out of it (host_exit.h, drain_rule.h),
  * against a store with delays and outages. The rule does not know who changes a host, so applies,
- * puts, rollbacks and late hosts are only *rollouts* here, each with its own pace and order. Several
- * may run at once, beside new hosts, dead programs, pauses, crashes and hanging reloads.
+ * puts, rollbacks and late hosts are only *rollouts* here, each with its own pace and order.
+ * Several may run at once, beside new hosts, dead programs, pauses, crashes and hanging reloads.
  *
  * The balancer needs up to one drain to take a host out, and up to two to take it back. The judge
  * knows only what has really happened, and demands:
@@ -126,7 +126,7 @@ struct drain_sim {
 };
 
 #define drain_hosts_for_each(h, sim)                                                               \
-    for (struct drain_host *h = (sim)->hosts; h < (sim)->hosts + (sim)->n; h++)
+    for (struct drain_host * (h) = (sim)->hosts; (h) < (sim)->hosts + (sim)->n; (h)++)
 
 /* ---- drain_sim_world.c ---- */
 

@@ -4,7 +4,7 @@
 #include "drain_sim.h"
 #include "macros.h"
 
-constexpr uint64_t DELAY_MS = 300;  /* the longest way of a message, and of a question to a URL */
+constexpr uint64_t DELAY_MS = 300; /* the longest way of a message, and of a question to a URL */
 constexpr uint64_t LEASE_MS = 60 * 1000;
 constexpr uint64_t CACHE_MS = 60 * 1000;
 constexpr uint64_t VERIFY_TIMEOUT_MS = 5000;

@@ -53,8 +53,7 @@ static bool is_hidden(const struct drain_sim *sim, const struct drain_host *h)
 /* A hidden fault misleads only while the store says that the host serves. */
 static bool counts_as_in(const struct drain_sim *sim, const struct drain_host *h)
 {
-    const bool is_believed =
-        sim->posts[h - sim->hosts].serves || sim->now_ms < h->excused_until_ms;
+    const bool is_believed = sim->posts[h - sim->hosts].serves || sim->now_ms < h->excused_until_ms;
 
     return (h->is_listed && !h->has_file) || (is_hidden(sim, h) && is_believed);
 }

@@ -1,7 +1,7 @@
 /* fleet_sim SEEDS [FIRST [puts|applies|drains]]: runs so many seeds, up to the first failure. Each
- * seed makes a fleet that gets puts (fleet.h), a fleet that gets an apply (apply_sim.h), and a fleet
- * behind a balancer (drain_sim.h). The last word chooses one of them. A single seed prints each
- * event. */
+ * seed makes a fleet that gets puts (fleet.h), a fleet that gets an apply (apply_sim.h), and a
+ * fleet behind a balancer (drain_sim.h). The last word chooses one of them. A single seed prints
+ * each event. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -75,8 +75,8 @@ int main(int argc, char **argv)
     struct drain_totals drains = {};
 
     if (count == 0) {
-        (void)fputs(
-            "usage: fleet_sim SEEDS [FIRST [puts|applies|drains]]; with 1 seed it prints each event\n",
+        (void)fputs("usage: fleet_sim SEEDS [FIRST [puts|applies|drains]]; with 1 seed it prints "
+                    "each event\n",
             stderr);
         return 2;
     }

@@ -21,7 +21,7 @@ struct host_row {
     bool is_unpinned; /* although the site is signed */
     bool has_unpinned_groups;
     bool has_absence; /* it is out of its balancers, or waits to leave them */
-    bool rejects_ca; /* the cause of its silence */
+    bool rejects_ca;  /* the cause of its silence */
     char *release;
     char *groups;
     char *services;   /* such as "3 of 3 ok, from lb, web" */

@@ -192,8 +192,8 @@ static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf
         count_state(m, host.states.items[i].name, (uint64_t)host.states.items[i].n);
     }
     for (; is_own && values < RECORD_VALUES_MAX && n_troubles > 0 && record.len > 0 &&
-         m->n_troubles < FLEET_TROUBLES_MAX && m->n_broken < FLEET_TROUBLES_MAX;
-         n_troubles--) {
+        m->n_troubles < FLEET_TROUBLES_MAX && m->n_broken < FLEET_TROUBLES_MAX;
+        n_troubles--) {
         if (service_line_parse(
                 &memory, next_line(&record, SERVICE_VALUES_MAX, &values), &service)) {
             add_trouble(m, host.name, &service, out);

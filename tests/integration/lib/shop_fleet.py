@@ -136,7 +136,7 @@ class ShopCase(FleetCase):
     def await_servers(self, hosts=None):
         """By default all hosts."""
         def serving():
-            pages = self.balancer.run("curl -sm 5 -w '\\n' '127.0.0.1:8001/[1-9]'", check=False).stdout
+            pages = self.balancer.run("curl -sm 5 -H 'Connection: close' -w '\\n' '127.0.0.1:8001/[1-9]'", check=False).stdout
             return {line.split()[0] for line in pages.splitlines() if line.strip()}
         until(WAIT_S, "HAProxy serves from these hosts", lambda: serving() == {host.name for host in hosts or self.webs}, 0.2)
 

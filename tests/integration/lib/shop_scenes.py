@@ -98,7 +98,7 @@ class HardShop(ShopCase):
         *others, host = self.webs
         host.run("systemctl disable --now decreed-agent app; systemctl unmask nginx; rm -r /var/lib/decree-agent/* /srv/downloaded "
                  "/etc/nginx/conf.d/shop.conf /etc/systemd/system/app.service; systemctl daemon-reload")
-        self.decree(f"hosts forget {host.name} --yes")
+        self.decree(f"hosts forget {host.name}")
         token = self.decree("token create --agent --group web").split()[-1]
         host.run(f"sed -i 's|^join = .*|join = {token}|' /etc/decree/decree.conf")
         with self.visitors(before=others) as answers:

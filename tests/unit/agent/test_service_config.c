@@ -86,7 +86,8 @@ TEST(service, live_and_own_keys_lie_within_the_keys_of_its_files)
         FILE_A "keys = /web# note\n", "a.conf:5: the value of 'keys' seems to end in a comment");
     assert_refused("[file a]\ndest = /etc/a; note\n", "a.conf:2: the value of 'dest' seems to end");
     assert_refused(FILE_A "keys = /web/*\n", "a.conf:5: a key stands for all keys below it");
-    assert_refused("[service]\nmin_keys = 2\n" FILE_A, "a.conf:2: min_keys must be a key and a number");
+    assert_refused(
+        "[service]\nmin_keys = 2\n" FILE_A, "a.conf:2: min_keys must be a key and a number");
 }
 
 TEST(service, every_name_is_taken)
@@ -200,8 +201,7 @@ TEST(service, scopes_within_others_are_left_out)
 
 TEST(service, errors_name_file_line_and_what_is_allowed)
 {
-    assert_refused(
-        "", "a.conf:1: the service has nothing to do");
+    assert_refused("", "a.conf:1: the service has nothing to do");
     assert_refused("[service]\nreload = x\n", "a.conf:2: the service has nothing to do");
     assert_refused("src = a\n", "a.conf:1: 'src' stands before the first section, [service]");
     assert_refused("\n[template]\nsrc = a\n", "a.conf:2: the section [template] has no 'dest'");
@@ -235,7 +235,8 @@ TEST(service, errors_name_file_line_and_what_is_allowed)
 
 TEST(service, wrong_values_are_refused)
 {
-    assert_refused(FILE_A "mode = 0800\n", "a.conf:5: mode must be octal, 0000 to 0777; this is '0800'");
+    assert_refused(
+        FILE_A "mode = 0800\n", "a.conf:5: mode must be octal, 0000 to 0777; this is '0800'");
     assert_refused(FILE_A "mode = -1\n", "a.conf:5: mode must be octal");
     assert_refused(FILE_A "mode = 4755\n", "a.conf:5: mode must be octal, 0000 to 0777; a config");
     assert_refused(FILE_A "owner = nobody-here\n", "a.conf:5: owner must be the name of a user");
@@ -257,12 +258,14 @@ TEST(service, wrong_values_are_refused)
         "a.conf:3: systemd:reload takes the name of one unit");
     assert_refused("[service]\ncheck = systemd:restart a\n" FILE_A,
         "a.conf:2: systemd:restart belongs to reload");
-    assert_refused("[service]\nshell = sure\n", "a.conf:2: shell must be yes or no; this is 'sure'");
+    assert_refused(
+        "[service]\nshell = sure\n", "a.conf:2: shell must be yes or no; this is 'sure'");
     assert_refused(
         "[service]\ndrift = fix\n", "a.conf:2: drift must be repair or report; this is 'fix'");
     assert_refused(
         "[service]\nshrink_max = 50\n", "a.conf:2: shrink_max must be a share from 0% to 100%");
-    assert_refused("[service]\nshrink_max = 101%\n", "a.conf:2: shrink_max must be a share from 0% to");
+    assert_refused(
+        "[service]\nshrink_max = 101%\n", "a.conf:2: shrink_max must be a share from 0% to");
     assert_refused("[service]\nrollout = 0\n", "a.conf:2: rollout must be canary, all,");
     assert_refused("[service]\nrollout = 101%\n", "a.conf:2: rollout must be canary, all,");
     assert_refused("[service]\nrollout = 2x\n", "a.conf:2: rollout must be canary, all,");

@@ -1,5 +1,5 @@
-/* A letter stands for a well peer: S serves, - does not, e serves and has asked earlier, and l serves
- * and has asked later. */
+/* A letter stands for a well peer: S serves, - does not, e serves and has asked earlier, and l
+ * serves and has asked later. */
 #include "unit.h"
 
 #include "drain_rule.h"
@@ -19,8 +19,8 @@ static enum drain_answer answer_for(const char *letters, bool is_well)
     for (size_t i = 0; i < q.n_peers; i++) {
         const int64_t ticket = letters[i] == 'e' ? TICKET - 1 : TICKET + 1;
 
-        peers[i] = (struct drain_peer){
-            "peer", q.pools, letters[i] != '-', letters[i] == 'S' ? 0 : ticket};
+        peers[i] =
+            (struct drain_peer){"peer", q.pools, letters[i] != '-', letters[i] == 'S' ? 0 : ticket};
     }
     return drain_rule_judge(&q).answer;
 }
@@ -47,13 +47,15 @@ TEST(drain_rule, a_host_that_is_not_well_does_not_wait_but_stays_as_the_last)
     assert_int_equal(answer_for("", false), DRAIN_MUST_STAY);
 }
 
-static struct drain_standing stand(struct drain_history *h, uint64_t now_ms, bool works, bool is_out)
+static struct drain_standing stand(
+    struct drain_history *h, uint64_t now_ms, bool works, bool is_out)
 {
     return drain_rule_stand(
         h, (struct drain_condition){now_ms, DRAIN_MS, .works = works, .is_out = is_out});
 }
 
-TEST(drain_rule, a_host_is_well_for_a_minute_beyond_its_drain_and_serves_two_drains_after_its_return)
+TEST(
+    drain_rule, a_host_is_well_for_a_minute_beyond_its_drain_and_serves_two_drains_after_its_return)
 {
     constexpr uint64_t end_ms = 1 + DRAIN_MS + GRACE_MS;
     struct drain_history h = {};
