@@ -315,6 +315,15 @@ bool participant_is_overdue(const struct participant *p, uint64_t now_ms)
     return p->unfinished_ms != 0 && now_ms >= p->unfinished_ms + WAIT_NAMED_MS;
 }
 
+uint64_t participant_planned_end_ms(const struct participant *p)
+{
+    /* An unfinished installation may hang. */
+    if (p->back_at_ms == 0 || p->state == PARTICIPANT_INSTALLING) {
+        return 0;
+    }
+    return p->back_at_ms + p->install_ms;
+}
+
 enum participant_work participant_step(struct participant *p, const struct participant_facts *f)
 {
     if (p->state == PARTICIPANT_IDLE) {

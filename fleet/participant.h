@@ -168,6 +168,10 @@ bool participant_awaits_pass(const struct participant *p);
 /* Returns whether the host has been installing or rolling back for 5 s, so that its services must
  * not be reported as ok. A host that has passed, and waits for a running apply, is not overdue. */
 bool participant_is_overdue(const struct participant *p, uint64_t now_ms);
+/* A host that has passed waits for its place in the pace before it rolls back by itself. Returns
+ * when that rollback should have ended, or 0 if none is planned. Like a drain, this wait has a
+ * known end, so `decree rollback` waits for it too. */
+uint64_t participant_planned_end_ms(const struct participant *p);
 /* Returns the time at which participant_step must run even without news, or 0 if there is none. */
 uint64_t participant_deadline_ms(const struct participant *p, const struct participant_facts *f);
 

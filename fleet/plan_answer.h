@@ -138,7 +138,7 @@ struct plan_answer {
     size_t n_lines;
     bool is_working;   /* its checks still run, and the real answer follows */
     bool is_returning; /* the checks wait for the end of its turn in an earlier apply */
-    int64_t drain_ms;  /* with is_working: how long the drain of an earlier change still lasts */
+    int64_t drain_ms;  /* with is_working: the rest of an earlier change's drain or pace */
     struct host_health health;
     bool is_to_why;
     /* For `decree why`: the key below PLAN_DIFFS with the output. If it is empty, `note` says

@@ -14,6 +14,7 @@
 
 #include <inttypes.h>
 
+#include "clock.h"
 #include "host_tests.h"
 #include "log.h"
 #include "other_checks.h"
@@ -591,12 +592,20 @@ static void conclude(struct planner *p, const char *host)
     send_answer(p, host);
 }
 
+/* Returns how long the host's earlier change must still wait: for a drain, or for its pace. */
+static uint64_t planned_wait_ms(const struct service_set *set)
+{
+    const uint64_t turn_ms = set->turn_ends_ms - MIN(set->turn_ends_ms, clock_boot_ms());
+
+    return MAX(turn_ms, drains_left_ms(set->runners.drains));
+}
+
 static void on_progress_timer(uv_timer_t *timer)
 {
     struct planner *p = timer->data;
     const char *host = reporter_held_name(p->env.reporter);
     _cleanup_free_ char *text = plan_answer_format_working(
-        p->number, p->round.state == PLANNER_WAITING, drains_left_ms(p->env.set->runners.drains));
+        p->number, p->round.state == PLANNER_WAITING, planned_wait_ms(p->env.set));
 
     if (host != NULL && p->round.state != PLANNER_ANSWERING && !answer_is_under_way(&p->sender)) {
         answer_send(&p->sender, (struct answer){.host = host, .text = text});

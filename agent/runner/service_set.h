@@ -73,6 +73,7 @@ struct service_set {
 
     struct service_set_listener listener;
     bool has_overdue_turn; /* agent/turn sets it; see participant_is_overdue */
+    uint64_t turn_ends_ms; /* likewise; see participant_planned_end_ms */
     struct setups setups;
     struct job_mask job_mask;
     struct step_base step_base;  /* open while the checks of a turn run */

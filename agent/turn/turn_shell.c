@@ -547,6 +547,7 @@ static void step(uv_timer_t *timer)
         t->env.set->runners.is_turn_forced = t->now.call->is_forced;
         f = facts_of(t);
         what = participant_step(&t->machine, &f);
+        t->env.set->turn_ends_ms = participant_planned_end_ms(&t->machine);
         show_overdue(t, f.now_ms);
         if (what == PARTICIPANT_WAIT) {
             tell_of_wait(t);

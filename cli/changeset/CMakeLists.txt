@@ -3,7 +3,7 @@ set(sources
     changeset.c doubts.c etcd_limits.c given_up_files.c notices.c old_agents.c stops/placeholders.c reach.c replaced.c restore_puts.c
     restore_secrets.c roles.c secret_digest.c secret_record.c secrets.c signers.c signing.c
     stops/line_changes.c stops/returns.c stops/seen.c stops/unseen.c
-    stops.c target.c trust.c unknown_hosts.c values.c way_back.c input/needs.c input/policy.c input/snapshot.c input/snapshot_build.c)
+    site_changes.c stops.c target.c trust.c unknown_hosts.c values.c way_back.c input/needs.c input/policy.c input/snapshot.c input/snapshot_build.c)
 target_sources(decree_cli PRIVATE ${sources})
 
 # These sources see neither cli/calls nor cli/common, so a header that calls the store or prints does not compile.

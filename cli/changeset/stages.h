@@ -51,7 +51,7 @@ static inline bool stays_in_store(const struct changeset *c, struct bytes key)
     return tree_find(&c->secrets.staying, key) != nullptr;
 }
 
-/* ---- changeset.c ---- */
+/* ---- site_changes.c ---- */
 
 /* Returns whether the user's files differ from those of the live version. */
 bool changes_site(const struct changeset *c);

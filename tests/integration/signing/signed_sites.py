@@ -243,7 +243,7 @@ class Hosts(SignedCase):
         lab = self.lab.begin()
         lab.agents[0].stop()
         lab.write({"hosts/h1.yaml": "web:\n  own: deadly\n"})
-        lab.apply()
+        lab.apply(code=7)  # the only changed host is offline
         for _ in range(2):
             lab.agents[0].start("--services-from-store")
             until(LIMIT_S, "h1 fails", lambda: lab.hosts()["h1"]["state"] == "refused")

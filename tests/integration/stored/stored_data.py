@@ -185,9 +185,9 @@ class Hosts(HostCase):
         lab.write_site(SET, "two", a=2, b=1, c=1)
         done = lab.attempt("apply", str(lab.site), "--yes")
         self.assertEqual((done.returncode, lab.versions()), (1, self.facts["versions"]))
-        self.assertIn("the agent is older than 0.8.0 on killed", done.stderr)
+        self.assertIn("the agent is older than 0.9.0 on killed", done.stderr)
         done = lab.attempt("rollback", "3", "--dry-run", "--wait-timeout=1s")
-        self.assertIn("warning: the agent is older than 0.8.0 on killed", done.stdout + done.stderr)
+        self.assertIn("warning: the agent is older than 0.9.0 on killed", done.stdout + done.stderr)
 
     def test_a_signed_site_goes_on(self):
         self.for_each_fixture(self.check_site, "*-signed")

@@ -87,7 +87,7 @@ class Pauses(BakeCase):
         lab.agents[1].start("--services-from-store")
         for name in "ab":
             self.await_state(name, "paused")
-        lab.apply()
+        lab.apply(code=7)  # the version reaches no host
         self.assertEqual(lab.files(), ["v1 one"] * 2)
         lab.run("unpause", "a")
         self.on_host("b", "unpause")
