@@ -1,6 +1,7 @@
-/* The input is a value of verify, and a configuration of nginx and of HAProxy. Each URL that
- * `init` would write must be a valid value again. */
+/* The input is a value of verify and of health, and a configuration of nginx and of HAProxy. Each
+ * URL that `init` would write must be a valid value again. */
 #include "argv.h"
+#include "health_option.h"
 #include "page_urls.h"
 #include "proxy_servers.h"
 
@@ -22,6 +23,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     _cleanup_(proxy_servers_deinit) struct proxy_servers all = {0};
 
     (void)is_one_url(text);
+    if (health_option_check(text, true, nullptr) == 0) {
+        _cleanup_free_ char *url = health_option_url(text, "http://localhost/");
+
+        decree_assert(url == nullptr || is_one_url(url));
+    }
     proxy_servers_read_nginx(&all, bytes_make(data, size), NULL);
     proxy_servers_read_haproxy(&all, bytes_make(data, size));
     for (size_t i = 0; i < all.n; i++) {

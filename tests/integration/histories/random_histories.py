@@ -6,6 +6,7 @@
     random_histories.py 1-9 --team     runs seeds in which three users apply and roll back; --signed-team signs their site
     random_histories.py 1-9 --etcd     runs seeds on three members of the first etcd on the PATH, with TLS
     random_histories.py 1-9 --rollbacks [signed|etcd]   runs seeds with puts and secrets between versions and their rollbacks
+    random_histories.py 1-9 --drains   gives each service a drain; it also goes with --signed and --etcd
     random_histories.py 1-9 --checkouts   runs seeds with two checkouts of git and a job; they need no host
     random_histories.py 17 --shrink    prints the fewest steps that still fail
     random_histories.py FILE --logs    replays the steps in a file, and prints the logs of a failure
@@ -76,6 +77,10 @@ def judge(name, shrinks=False, shows_logs=False, generate=history_of, records=No
     return "\n    ".join([f"history {name}:", *failure[0]]) + f"\n{failure[1]}\n" if failure else ""
 
 
+def with_drains(generate, seed):
+    return ["drains", *generate(seed)]
+
+
 def expand(word):
     first, _, last = word.partition("-")
     return range(int(first), int(last or first) + 1) if first.isdigit() else [word]
@@ -94,6 +99,9 @@ class Histories(unittest.TestCase):
 
     def test_signed_histories_hold(self):
         self.hold(expand(os.environ.get("DECREE_SEEDS", "1-3")), signed_history_of)
+
+    def test_histories_with_drains_hold(self):
+        self.hold(expand(os.environ.get("DECREE_SEEDS", "5")), functools.partial(with_drains, history_of))
 
     def test_team_histories_hold(self):
         self.hold(expand(os.environ.get("DECREE_SEEDS", "1-3")), team_history_of)
@@ -130,7 +138,10 @@ def main():
     parser.add_argument("--etcd", dest="generate", action="store_const", const=etcd_history_of)
     parser.add_argument("--checkouts", dest="generate", action="store_const", const=checkout_history_of)
     parser.add_argument("--rollbacks", nargs="?", const="", choices=["", "signed", "etcd"])
+    parser.add_argument("--drains", action="store_true")
     args = parser.parse_args()
+    if args.drains:
+        args.generate = functools.partial(with_drains, args.generate)
     if args.rollbacks is not None:
         args.generate = functools.partial(rollback_history_of, kind=args.rollbacks)
     if args.record:

@@ -71,7 +71,7 @@ class Host:
 
     def start(self, *words):
         n_starts = self.agent.log().count("following the store")
-        self.agent.start("--services-from-store", *words)
+        self.agent.start("--services-from-store", "--drain-file", str(self.top / "drained"), *words)
         until(LIMIT_S, f"{self.name} runs", lambda: self.agent.log().count("following the store") > n_starts)
         self.absence = None
 
@@ -114,6 +114,8 @@ class Host:
                    if s.mode not in ("", modes.get(path)) and files.get(path) not in self.oracle.edits[path]]
         for service, words in self.setups().items():
             faults += [f"the setup {service}+{word} has run twice in a row" for word, after in zip(words, words[1:]) if word == after]
+        if (self.top / "drained").exists():
+            faults.append("it stays out of its balancer")
         if served != sorted(files.values()):
             faults.append(f"visitors get {served}, but the files are {files}")
         return faults

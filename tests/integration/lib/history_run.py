@@ -141,7 +141,7 @@ class Run:
 
     def write(self, site, poison=None):
         top = self.lab.folder + "/{{.host}}"
-        files = site.files(COMMANDS.replace("TOP", top), top)
+        files = site.files(COMMANDS.replace("TOP", top) + "drain = 50ms\n" * ("drains" in self.done), top)
         if self.front:
             files = {path: self.front.with_urls(text).replace("keys = /live\n", "" if "when" not in text else "keys = /live\n")
                      for path, text in files.items()}
@@ -192,6 +192,9 @@ class Run:
     def urls(self):
         """From now on verify has URLs, some keys are inferred, and backends move during the outage of another application."""
         self.front = Front(self.lab)
+
+    def drains(self):
+        """From now on each service takes its host out for a change."""
 
     def setups(self):
         """From now on each service has a setup, which changes with the names of its sections."""

@@ -2,6 +2,7 @@
 
 #include "argv.h"
 #include "buf.h"
+#include "health_option.h"
 #include "page_urls.h"
 #include "splitmix.h"
 #include "verify_pages.h"
@@ -141,7 +142,22 @@ TEST(pages, a_short_wait_does_not_renew_a_hang)
     }
 }
 
-TEST_MAIN(UNIT(pages, a_short_wait_does_not_renew_a_hang), UNIT(pages, a_page_keeps_its_ipv4),
+TEST(pages, the_health_url_lies_beside_the_first_url_of_verify)
+{
+    static const char *const rows[][3] = {{nullptr, "http://a:81/x/y 401", "http://a:81/health"},
+        {nullptr, "https://[::1] 204", "https://[::1]/health"},
+        {"/up?full", "http://a?x=/y", "http://a/up?full"}, {"http://b/up", nullptr, "http://b/up"},
+        {"none", "http://a/", "-"}, {nullptr, nullptr, "-"}};
+
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        _cleanup_free_ char *url = health_option_url(rows[i][0], rows[i][1]);
+
+        assert_string_equal(url != nullptr ? url : "-", rows[i][2]);
+    }
+}
+
+TEST_MAIN(UNIT(pages, the_health_url_lies_beside_the_first_url_of_verify),
+    UNIT(pages, a_short_wait_does_not_renew_a_hang), UNIT(pages, a_page_keeps_its_ipv4),
     UNIT(pages, a_wrong_url_gets_its_cause), UNIT(pages, any_spelling_of_a_list_gives_its_urls),
     UNIT(pages, only_an_excused_page_may_fail), UNIT(pages, a_service_is_broken_only_if_all_fail),
     UNIT(pages, a_certificate_counts_if_it_was_valid))

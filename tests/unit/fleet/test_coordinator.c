@@ -6,6 +6,7 @@
 
 #include "buf.h"
 #include "coordinator.h"
+#include "drain_rule.h"
 
 enum { HOSTS_MAX = 8, RESULT_MS = 60 * 1000 };
 
@@ -23,6 +24,7 @@ enum habit {
     PAUSES,
     IS_UNFIT,
     REFUSES_ONCE,
+    WAITS_TO_DRAIN, /* for ever */
 };
 
 struct scenario {
@@ -102,7 +104,8 @@ static void say(struct scenario *s, struct apply_host *h, enum call_result resul
         .parting = parting_of(s->habits[h - s->hosts]),
         .revision = 1,
         .state = s->habits[h - s->hosts] == PAUSES ? SERVICE_PAUSED : SERVICE_UNHEALTHY,
-        .service = "app"};
+        .service = "app",
+        .wait.host = s->habits[h - s->hosts] == WAITS_TO_DRAIN ? "b" : nullptr};
 
     coordinator_take_answer(&s->c, h, &answer, s->now_ms);
 }
@@ -124,6 +127,8 @@ static void answer(struct scenario *s, struct apply_host *h)
     } else if (*habit == REFUSES_ONCE) {
         *habit = PASSES;
         say(s, h, CALL_REFUSED);
+    } else if (*habit == WAITS_TO_DRAIN) {
+        say(s, h, CALL_CLAIMED);
     } else if (*habit == MEETS_PUT) {
         *habit = PASSES;
         say(s, h, CALL_OUTDATED);
@@ -244,6 +249,19 @@ TEST(apply, a_failed_canary_spares_the_other_hosts)
     s.habits[0] = REFUSES;
     s.c.rules.max_failures.n = 3;
     expect(&s, "canary:a a=refused stopped");
+}
+
+TEST(apply, the_wait_for_a_drain_counts_only_beyond_the_longest_wait_of_the_rule)
+{
+    constexpr uint64_t drain_ms = 10'000;
+    struct scenario s;
+
+    begin(&s, "abc");
+    s.habits[0] = WAITS_TO_DRAIN;
+    s.hosts[0].drain_ms = drain_ms;
+    texts_add(&s.memory, &s.hosts[0].drained, "web/app");
+    expect(&s, "canary:a a=refused stopped");
+    assert_true(s.now_ms > RESULT_MS + 4 * drain_ms + drain_rule_longest_wait_ms(3, drain_ms));
 }
 
 TEST(apply, hosts_roll_back_at_the_pace_of_their_waves)
@@ -630,6 +648,7 @@ TEST_MAIN(UNIT(apply, a_running_host_that_never_answers_fails_it),
     UNIT(apply, a_failed_canary_spares_the_other_hosts),
     UNIT(apply, hosts_roll_back_at_the_pace_of_their_waves),
     UNIT(apply, max_failures_counts_refusals_losses_and_timeouts),
+    UNIT(apply, the_wait_for_a_drain_counts_only_beyond_the_longest_wait_of_the_rule),
     UNIT(apply, a_witness_can_stop_it_but_not_a_revert),
     UNIT(apply, a_broken_follower_gets_the_whole_time_for_its_setup),
     UNIT(apply, gone_and_broken_hosts_have_a_veto_only_if_it_is_strict),
