@@ -53,6 +53,7 @@ struct host_turn {
     /* Since when the host waits for another host before its drain, or 0; and how long it has waited
      * before that. */
     uint64_t waiting_ms, waited_ms;
+    uint64_t longest_drain_ms; /* also of its unchanged services, since these prolong the wait */
 };
 
 struct apply_host {

@@ -686,6 +686,8 @@ static void take_wait(struct apply_host *h, const struct call_answer *answer, ui
         h->turn.waited_ms += now_ms - h->turn.waiting_ms;
     }
     h->turn.waiting_ms = waits ? now_ms : 0;
+    h->turn.longest_drain_ms =
+        MAX(h->turn.longest_drain_ms, MIN((uint64_t)answer->wait.drain_ms, DRAIN_MAX_MS));
 }
 
 void coordinator_take_answer(
@@ -825,7 +827,7 @@ static uint64_t time_for_result_ms(
     const struct coordinator *c, const struct apply_host *h, uint64_t now_ms)
 {
     const uint64_t present_ms = h->turn.waiting_ms != 0 ? now_ms - h->turn.waiting_ms : 0;
-    const uint64_t longest_ms = drain_rule_longest_wait_ms(c->all.n, h->drain_ms);
+    const uint64_t longest_ms = drain_rule_longest_wait_ms(c->all.n, h->turn.longest_drain_ms);
 
     if (h->drained.n == 0) {
         return h->turn.patience_ms;

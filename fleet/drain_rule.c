@@ -64,7 +64,7 @@ static struct drain_verdict judge_pool(const struct drain_question *q, const cha
     /* With another well host, this half is at least one host. */
     const size_t n_needed = (n_others + 1) / 2;
 
-    if (!q->is_well || n_serving >= n_needed) {
+    if (q->is_failing || n_serving >= n_needed) {
         return (struct drain_verdict){.answer = DRAIN_MAY_LEAVE};
     }
     return (struct drain_verdict){DRAIN_MUST_WAIT, awaited};

@@ -7,7 +7,8 @@
  *   2. A host *serves* when it has been well and in for two drains, since a balancer takes a host
  *      back more slowly than it takes it out. A change without a drain counts as time out.
  *   3. A host leaves only if half of the well hosts, and at least one, go on serving. Hosts leave
- *      in the order in which they have asked, and a host that is not well does not wait.
+ *      in the order in which they have asked, and a host that fails does not wait. A paused
+ *      host is not well either, but it still has visitors, so it waits.
  *   4. If no other host is well, the host stays in, and changes without a drain.
  *
  * The rule holds in each *pool* of the host. A pool is a service with a drain, and consists of the
@@ -65,7 +66,7 @@ struct drain_peer {
 
 struct drain_question {
     struct texts pools;
-    bool is_well;
+    bool is_failing; /* a service with a drain is down, or the health URL fails */
     int64_t ticket;
     const struct drain_peer *peers; /* without the asking host */
     size_t n_peers;

@@ -123,7 +123,9 @@ struct call_answer call_answer_parse(struct arena *a, struct bytes text)
         .setups = field_texts(a, json, "setups"),
         .unproven = read_gaps(a, json, "unproven"),
         .undrained = read_gaps(a, json, "undrained"),
-        .wait = {field_text(a, json, "waits_for"), field_text(a, json, "waits_for_url")},
+        .wait = {.host = field_text(a, json, "waits_for"),
+            .drain_ms = field_count(json, "drain_ms"),
+            .url = field_text(a, json, "waits_for_url")},
         .recovered = field_texts(a, json, "recovered"),
         .output = field_bytes(a, json, "output")};
 }
@@ -142,6 +144,7 @@ char *call_answer_format(const struct call_answer *answer)
     field_set_texts(json, "undrained", answer->undrained.services);
     field_set_texts(json, "why_undrained", answer->undrained.reasons);
     field_set_text(json, "waits_for", answer->wait.host);
+    field_set_count(json, "drain_ms", answer->wait.drain_ms);
     field_set_text(json, "waits_for_url", answer->wait.url);
     if (answer->result > CALL_PASSED) {
         field_set_text(json, "parting", parting_names[answer->parting]);

@@ -106,6 +106,7 @@ struct call_gaps {
 /* What a host with a drain waits for. Each text is NULL or empty otherwise. */
 struct drain_wait {
     const char *host; /* must serve before this host leaves its balancers */
+    int64_t drain_ms; /* with `host`: the longest drain of all its services */
     const char *url;  /* its health URL, which must pass again */
 };
 

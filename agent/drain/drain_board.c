@@ -148,8 +148,8 @@ struct drain_verdict drain_board_judge(
                 .ticket = field_count(post, "ticket")};
         }
     }
-    const struct drain_verdict verdict = drain_rule_judge(
-        &(struct drain_question){notice->asked_pools, notice->post.is_well, b->ticket, peers, n});
+    const struct drain_verdict verdict = drain_rule_judge(&(struct drain_question){
+        notice->asked_pools, notice->post.is_failing, b->ticket, peers, n});
 
     if (verdict.answer == DRAIN_MUST_WAIT && b->watch == nullptr) {
         follow_posts(b);

@@ -36,10 +36,12 @@ struct host_drain {
 
     char *name; /* owned, as are all texts; or nullptr */
     int64_t lease;
-    json_t *proposed;
-    bool had_files; /* of any service, when the agent started */
-    bool is_new;    /* as NEW_HOST_FILE says */
-    bool has_begun; /* each service has had its first round */
+    struct str_list proposed; /* the services for which the last plan has a drain */
+    int64_t plan;
+    uint64_t drain_ms; /* as in the last survey */
+    bool had_files;    /* of any service, when the agent started */
+    bool is_new;       /* as NEW_HOST_FILE says */
+    bool has_begun;    /* each service has had its first round, or some round has come to a drain */
     bool has_file;
 
     char *service, *awaited_host;
@@ -91,6 +93,8 @@ static void leave(struct host_drain *d)
     (void)set_text(&d->closing_gap, nullptr);
     if (d->has_file) {
         log_info("drains this host");
+    } else if (d->exit.phase == DRAIN_NEW) {
+        log_error("this new host may get visitors before its services work: %s", e.text);
     }
 }
 
@@ -252,7 +256,8 @@ static void note_survey(struct host_drain *d, const struct drain_survey *survey)
     const bool has_no_files = !d->had_files && !survey->has_site_files;
     const bool is_new = survey->missing != nullptr && (d->is_new || has_no_files);
 
-    d->has_begun = d->has_begun || !survey->is_starting;
+    d->drain_ms = survey->drain_ms;
+    d->has_begun = d->has_begun || !survey->is_starting || d->claim.exists;
     if (is_new != d->is_new) {
         d->is_new = is_new;
         state_queue_write(d->env.dir, ".", NEW_HOST_FILE, bytes_str(is_new ? "yes\n" : ""));
@@ -287,7 +292,8 @@ static struct host_exit_facts facts_of(struct host_drain *d, struct drain_survey
     const struct health_bar bar = health_urls_bar(&d->urls);
     struct host_exit_facts f = {.now_ms = clock_boot_ms(),
         .drain_ms = survey->drain_ms,
-        .works = d->has_begun && !survey->fails,
+        .is_active = d->has_begun && !survey->is_paused,
+        .fails = survey->fails,
         .is_new = d->is_new,
         .is_in_pool = survey->own_pools.n > 0,
         .claim = d->claim,
@@ -309,7 +315,7 @@ static uint64_t step(struct host_drain *d)
     struct drain_survey survey = {};
     struct host_exit_facts f = {};
 
-    d->env.survey(d->env.services, d->proposed, &survey);
+    d->env.survey(d->env.services, &d->proposed, &survey);
     note_survey(d, &survey);
     for (enum host_exit_work what = HOST_EXIT_GO_ON; what != HOST_EXIT_WAIT;) {
         const enum drain_phase before = d->exit.phase;
@@ -357,12 +363,15 @@ void host_drain_set_host(struct host_drain *d, const char *name, int64_t lease)
     host_drain_wake(d);
 }
 
-void host_drain_expect(struct host_drain *d, const struct service *proposed)
+void host_drain_expect(struct host_drain *d, int64_t plan, const struct service *proposed)
 {
+    if (plan != d->plan) {
+        d->plan = plan;
+        str_list_deinit(&d->proposed);
+        d->proposed = (struct str_list){};
+    }
     if (service_drains_host(proposed)) {
-        field_set_count(d->proposed, proposed->name, (int64_t)proposed->announce.drain_ms);
-    } else {
-        (void)json_object_del(d->proposed, proposed->name);
+        str_list_put(&d->proposed, proposed->name);
     }
     host_drain_wake(d);
 }
@@ -381,7 +390,9 @@ bool host_drain_has_file(const struct host_drain *d)
 
 const char *host_drain_why_stays(const struct host_drain *d)
 {
-    return d->exit.phase == DRAIN_STAYING ? d->why_stays : nullptr;
+    const bool stays = d->exit.phase == DRAIN_STAYING || d->exit.phase == DRAIN_NEW;
+
+    return stays ? d->why_stays : nullptr;
 }
 
 const char *host_drain_return_failure(const struct host_drain *d)
@@ -394,8 +405,9 @@ struct drain_wait host_drain_wait(const struct host_drain *d)
     const bool is_slow_return =
         d->exit.phase == DRAIN_RETURNING && clock_boot_ms() >= d->exit.since_ms + URL_NAMED_MS;
 
-    return (struct drain_wait){
-        .host = d->awaited_host, .url = is_slow_return ? health_urls_bar(&d->urls).url : nullptr};
+    return (struct drain_wait){.host = d->awaited_host,
+        .drain_ms = d->awaited_host != nullptr ? (int64_t)d->drain_ms : 0,
+        .url = is_slow_return ? health_urls_bar(&d->urls).url : nullptr};
 }
 
 struct host_absence host_drain_absence(const struct host_drain *d)
@@ -430,7 +442,6 @@ struct host_drain *host_drain_new(
         .board = {.client = env->client, .on_news = on_event, .data = d},
         .urls = {.loop = env->command.loop, .http = env->http, .on_news = on_url, .data = d},
         .closing = env->command,
-        .proposed = json_object(),
         .had_files = services.n > 0,
         .is_new = state_queue_read(env->dir, ".", NEW_HOST_FILE, &unused)};
     /* The output file of a service belongs to its own commands. */
@@ -463,7 +474,7 @@ struct host_drain *host_drain_free(struct host_drain *d)
     service_command_deinit(&d->closing);
     health_urls_deinit(&d->urls);
     drain_board_close(&d->board);
-    json_decref(d->proposed);
+    str_list_deinit(&d->proposed);
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         free(texts[i]);
     }

@@ -18,11 +18,12 @@ struct host_drain;
 struct drain_survey {
     struct arena memory;
     struct texts pools, own_pools; /* as in drain_board.h; it has the files of the latter */
-    uint64_t drain_ms;             /* the longest */
-    bool fails;                    /* a service is down, or the host is paused */
-    bool is_starting;              /* a service with files has had no round yet */
-    bool has_site_files;           /* any service from the store, also without a drain */
-    const char *missing;           /* a stored service that has not passed; or nullptr */
+    uint64_t drain_ms;             /* the longest; a mere proposal does not count */
+    bool fails;                    /* a service is down */
+    bool is_paused;
+    bool is_starting;    /* a service with files has had no round yet */
+    bool has_site_files; /* any service from the store, also without a drain */
+    const char *missing; /* a stored service that has not passed; or nullptr */
 };
 
 struct host_drain_env {
@@ -32,8 +33,8 @@ struct host_drain_env {
     const struct state_dir *dir;
     const char *file;
 
-    /* These get `services`. `proposed` has the proposed drains in milliseconds, by service. */
-    void (*survey)(void *services, const json_t *proposed, struct drain_survey *ret);
+    /* These get `services`. `proposed` names the services with a proposed drain. */
+    void (*survey)(void *services, const struct str_list *proposed, struct drain_survey *ret);
     struct health_targets (*list_targets)(void *services, struct arena *memory);
     /* Adds the pidfile or unit of each nginx and HAProxy. Returns a service of them, or nullptr. */
     const struct service *(*list_masters)(void *services, struct str_list *ret);
@@ -53,8 +54,8 @@ void host_drain_wake(struct host_drain *d);
 /* Sets the name and the lease for the host's keys, as in struct standing. */
 void host_drain_set_host(struct host_drain *d, const char *name, int64_t lease);
 /* The first host of an apply that brings a drain must find the other hosts. So a host joins the
- * pool of a service as soon as a plan proposes a drain for it. */
-void host_drain_expect(struct host_drain *d, const struct service *proposed);
+ * pool of a service as soon as a plan proposes a drain for it. That lasts until its next plan. */
+void host_drain_expect(struct host_drain *d, int64_t plan, const struct service *proposed);
 
 /* The texts of the following results are valid until the loop runs. */
 

@@ -17,9 +17,10 @@ static bool is_asking(const struct host_exit *x)
 
 struct drain_post host_exit_post(struct host_exit *x, const struct host_exit_facts *f)
 {
+    const bool is_failing = f->fails || f->is_barred;
     const struct drain_condition condition = {.now_ms = f->now_ms,
         .drain_ms = f->drain_ms,
-        .works = f->works && !f->is_barred && x->phase != DRAIN_NEW,
+        .works = f->is_active && !is_failing && x->phase != DRAIN_NEW,
         .is_out = x->phase >= DRAIN_SAMPLING,
         .is_undrained = x->phase == DRAIN_STAYING && x->had_visitors};
     const bool stays_as_it_is = x->phase == DRAIN_IN || x->phase == DRAIN_ASKING;
@@ -32,6 +33,7 @@ struct drain_post host_exit_post(struct host_exit *x, const struct host_exit_fac
     return (struct drain_post){.is_well = x->standing.is_well,
         .serves = x->standing.serves && stays_as_it_is,
         .question = x->has_ticket ? x->n_questions : 0,
+        .is_failing = is_failing,
         .reads = is_asking(x)};
 }
 

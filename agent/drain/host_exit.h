@@ -49,13 +49,15 @@ struct host_claim {
 struct drain_post {
     bool is_well, serves;
     int64_t question; /* the number of the question whose ticket the host holds; 0: none */
+    bool is_failing;  /* as in struct drain_question; the store does not get this */
     bool reads;       /* the host needs the posts of its peers */
 };
 
 struct host_exit_facts {
     uint64_t now_ms;
     uint64_t drain_ms; /* as in struct drain_condition */
-    bool works;        /* likewise, but whatever its health URL says */
+    bool is_active;    /* it is not paused, and its services have begun their work */
+    bool fails;        /* a service with a drain is down */
     bool is_new;
     bool is_in_pool; /* it has the files of a service with a drain */
     struct host_claim claim;

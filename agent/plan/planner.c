@@ -433,8 +433,8 @@ static bool try_next(struct planner *p, const char *host)
         struct plan_service_env env = env_of(p, x);
         struct host_drain *drain = drains_host(p->env.set->runners.drains);
 
-        if (drain != nullptr && x->is_new) {
-            host_drain_expect(drain, x->s);
+        if (drain != nullptr) {
+            host_drain_expect(drain, p->number, x->s);
         }
         if (!needs_try(&env, x->s)) {
             continue;

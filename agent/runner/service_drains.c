@@ -92,20 +92,20 @@ static bool has_site_files(const struct service_set *set)
     return false;
 }
 
-static void survey_services(void *data, const json_t *proposed, struct drain_survey *ret)
+static void survey_services(void *data, const struct str_list *proposed, struct drain_survey *ret)
 {
     const struct service_set *set = data;
 
     service_set_for_each_with_guests (e, set) {
-        const uint64_t own_ms = MAX(host_drain_ms(e->feed->s), host_drain_ms(e->runner->s));
-        const uint64_t drain_ms = MAX(own_ms, (uint64_t)field_count(proposed, e->name));
+        const uint64_t drain_ms = MAX(host_drain_ms(e->feed->s), host_drain_ms(e->runner->s));
+        const bool drains = drain_ms > 0 || str_list_has(proposed, e->name);
 
-        if (drain_ms > 0 && !is_gone(e)) {
+        if (drains && !is_gone(e)) {
             ret->drain_ms = MAX(ret->drain_ms, drain_ms);
             add_to_survey(e, ret);
         }
     }
-    ret->fails = ret->fails || set->runners.feeds->is_paused;
+    ret->is_paused = set->runners.feeds->is_paused;
     ret->has_site_files = ret->missing != nullptr && has_site_files(set);
 }
 

@@ -269,8 +269,10 @@ static void tell_of_wait(struct turn_shell *t)
     if (is_same_text(wait.host, told->host) && is_same_text(wait.url, told->url)) {
         return;
     }
-    *told = (struct drain_wait){text_keep(&t->now.memory, wait.host != nullptr ? wait.host : ""),
-        text_keep(&t->now.memory, wait.url != nullptr ? wait.url : "")};
+    *told = (struct drain_wait){
+        .host = text_keep(&t->now.memory, wait.host != nullptr ? wait.host : ""),
+        .drain_ms = wait.drain_ms,
+        .url = text_keep(&t->now.memory, wait.url != nullptr ? wait.url : "")};
     call_link_answer(&t->link,
         (struct call_answer){.result = CALL_CLAIMED, .parting = t->machine.parting, .wait = *told});
 }

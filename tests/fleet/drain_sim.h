@@ -6,7 +6,7 @@
  * The balancer needs up to one drain to take a host out, and up to two to take it back. The judge
  * knows only what has really happened, and demands:
  *
- * - empty: A well host does not leave while the balancer has no other in one of its pools.
+ * - empty: A working host does not leave while the balancer has no other in one of its pools.
  * - half: The balancer then has half of the well hosts.
  * - early: A drained change begins only when the balancer has dropped the host.
  * - undrained: A host changes without a drain only if no other is well, or without the store.
@@ -94,7 +94,8 @@ struct drain_host {
     uint64_t flips_ms; /* when it notices that the health URL has changed; or 0 */
 
     /* The judge. */
-    uint64_t well_since_ms, ill_since_ms; /* one of them is 0 */
+    uint64_t well_since_ms, ill_since_ms;      /* one of them is 0 */
+    uint64_t sound_since_ms, failing_since_ms; /* likewise, by its programs and its URL alone */
     uint64_t out_since_ms, asks_since_ms;
     uint64_t hidden_since_ms; /* it has a fault that the store has not heard of; or 0 */
     uint64_t excused_until_ms;
@@ -149,8 +150,9 @@ bool drain_sim_answers(const struct drain_sim *sim, const struct drain_host *h);
 void drain_sim_step_host(struct drain_sim *sim, struct drain_host *h);
 /* The agent loses its memory and its changes, and the next agent removes the file. */
 void drain_sim_end_agent(struct drain_sim *sim, struct drain_host *h);
-/* Returns whether the agent knows of no reason why the host is not well. */
-bool drain_sim_seems_to_work(const struct drain_sim *sim, const struct drain_host *h);
+/* As the members is_active and fails of struct host_exit_facts. */
+bool drain_sim_is_active(const struct drain_sim *sim, const struct drain_host *h);
+bool drain_sim_is_down(const struct drain_sim *sim, const struct drain_host *h);
 
 /* ---- drain_sim_judge.c ---- */
 

@@ -99,11 +99,12 @@ static struct texts names_of_pools(unsigned pools)
     return (struct texts){&names[(pools & 1U) == 0], pools == 3 ? 2 : 1};
 }
 
-static enum drain_answer judge(const struct drain_sim *sim, const struct drain_host *h)
+static enum drain_answer judge(
+    const struct drain_sim *sim, const struct drain_host *h, bool is_failing)
 {
     struct drain_peer peers[DRAIN_HOSTS_MAX];
     struct drain_question q = {
-        names_of_pools(h->pools), h->board.sent.is_well, h->board.ticket, .peers = peers};
+        names_of_pools(h->pools), is_failing, h->board.ticket, .peers = peers};
 
     for (size_t i = 0; i < sim->n; i++) {
         const struct drain_host *other = &sim->hosts[i];
@@ -119,11 +120,14 @@ static enum drain_answer judge(const struct drain_sim *sim, const struct drain_h
 
 /* ---- the agent ---- */
 
-bool drain_sim_seems_to_work(const struct drain_sim *sim, const struct drain_host *h)
+bool drain_sim_is_down(const struct drain_sim *sim, const struct drain_host *h)
 {
-    const bool is_dead = sim->now_ms >= h->notices_ms && sim->now_ms < h->dead_until_ms;
+    return sim->now_ms >= h->notices_ms && sim->now_ms < h->dead_until_ms;
+}
 
-    return !is_dead && sim->now_ms >= MAX(MAX(h->begins_ms, h->paused_until_ms), h->new_until_ms);
+bool drain_sim_is_active(const struct drain_sim *sim, const struct drain_host *h)
+{
+    return sim->now_ms >= MAX(MAX(h->begins_ms, h->paused_until_ms), h->new_until_ms);
 }
 
 static struct host_claim claim_of(const struct drain_sim *sim, const struct drain_host *h)
@@ -141,7 +145,8 @@ static struct host_exit_facts facts_of(struct drain_sim *sim, struct drain_host 
 {
     struct host_exit_facts f = {.now_ms = sim->now_ms,
         .drain_ms = sim->drain_ms,
-        .works = drain_sim_seems_to_work(sim, h),
+        .is_active = drain_sim_is_active(sim, h),
+        .fails = drain_sim_is_down(sim, h),
         .is_new = sim->now_ms < h->new_until_ms,
         .is_in_pool = true,
         .claim = claim_of(sim, h),
@@ -154,7 +159,7 @@ static struct host_exit_facts facts_of(struct drain_sim *sim, struct drain_host 
 
     f.has_answer = show(sim, &h->board, post);
     if (f.has_answer && post.reads) {
-        f.answer = judge(sim, h);
+        f.answer = judge(sim, h, post.is_failing);
     }
     return f;
 }
@@ -207,11 +212,12 @@ static void step_exit(struct drain_sim *sim, struct drain_host *h)
     }
 }
 
-/* A pause ends the changes that have not begun. */
+/* A pause ends the turns that have not begun, but a put goes on. */
 static void step_change(struct drain_sim *sim, struct drain_host *h, struct sim_change *c)
 {
-    const bool has_ended =
-        c->ends_ms != 0 ? sim->now_ms >= c->ends_ms : sim->now_ms < h->paused_until_ms;
+    const bool is_put = (c - h->changes) % 2 == 0;
+    const bool is_called_off = !is_put && sim->now_ms < h->paused_until_ms;
+    const bool has_ended = c->ends_ms != 0 ? sim->now_ms >= c->ends_ms : is_called_off;
 
     if (has_ended) {
         *c = (struct sim_change){};

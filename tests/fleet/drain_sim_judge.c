@@ -68,13 +68,18 @@ static bool is_well(const struct drain_sim *sim, const struct drain_host *h)
     if (h->out_since_ms != 0) {
         return !has_lasted(sim, h->out_since_ms, sim->drain_ms + GRACE_MS);
     }
-    return drain_sim_seems_to_work(sim, h) && !h->is_barred && h->exit.phase != DRAIN_NEW;
+    return drain_sim_is_active(sim, h) && h->failing_since_ms == 0 && h->exit.phase != DRAIN_NEW;
 }
 
 static void note_health(struct drain_sim *sim, struct drain_host *h)
 {
     const bool is_out = h->exit.phase >= DRAIN_SAMPLING;
+    const bool is_failing = drain_sim_is_down(sim, h) || h->is_barred;
 
+    if (is_failing != (h->failing_since_ms != 0)) {
+        h->failing_since_ms = is_failing ? sim->now_ms : 0;
+        h->sound_since_ms = is_failing ? 0 : sim->now_ms;
+    }
     if (is_out != (h->out_since_ms != 0)) {
         h->out_since_ms = is_out ? sim->now_ms : 0;
     }
@@ -111,8 +116,9 @@ static struct pool_census count_others(
 static void note_overtaken(struct drain_sim *sim, const struct drain_host *h)
 {
     drain_hosts_for_each (other, sim) {
-        const bool has_asked_first =
-            other->board.ticket != 0 && other->board.ticket < h->board.ticket;
+        /* A host that is not well has no key, and so holds no place. */
+        const bool has_asked_first = other->well_since_ms != 0 && other->board.ticket != 0 &&
+            other->board.ticket < h->board.ticket;
 
         if (other->exit.phase == DRAIN_ASKING && other->pools == h->pools && has_asked_first) {
             other->overtaken_ms = sim->now_ms;
@@ -127,7 +133,7 @@ void drain_judge_leave(struct drain_sim *sim, struct drain_host *h)
     }
     sim->totals->left++;
     sim->totals->waited += has_lasted(sim, h->asks_since_ms, MARGIN_MS);
-    if (!has_lasted(sim, h->well_since_ms, MARGIN_MS)) {
+    if (!has_lasted(sim, h->sound_since_ms, MARGIN_MS)) {
         return;
     }
     note_overtaken(sim, h);
@@ -184,8 +190,8 @@ static void judge_wait(struct drain_sim *sim, const struct drain_host *h)
     if (!has_lasted(sim, since_ms, MARGIN_MS)) {
         return;
     }
-    if (has_lasted(sim, h->ill_since_ms, MARGIN_MS)) {
-        violate(sim, h, "wait: a host that is not well waits");
+    if (has_lasted(sim, h->failing_since_ms, MARGIN_MS)) {
+        violate(sim, h, "wait: a failing host waits");
     }
     for (unsigned pool = 1; pool <= DRAIN_POOLS; pool *= 2) {
         if ((h->pools & pool) != 0 && count_others(sim, h, pool).n_perhaps_well == 0) {

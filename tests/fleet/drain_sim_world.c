@@ -212,7 +212,8 @@ static void make_fleet(struct drain_sim *sim)
         sim->hosts[i] = (struct drain_host){.name = {'h', (char)('1' + i)},
             .pools = has_two_pools ? 1 + (unsigned)drain_sim_draw(sim, 2) : 1,
             .is_listed = true,
-            .well_since_ms = 1};
+            .well_since_ms = 1,
+            .sound_since_ms = 1};
         sim->posts[i] = (struct stored_post){.is_well = true, .serves = true};
     }
 }

@@ -8,7 +8,7 @@
 #include "coordinator.h"
 #include "drain_rule.h"
 
-enum { HOSTS_MAX = 8, RESULT_MS = 60 * 1000 };
+enum { HOSTS_MAX = 8, RESULT_MS = 60 * 1000, LONGEST_DRAIN_MS = 300 * 1000 };
 
 enum habit {
     PASSES,
@@ -105,7 +105,7 @@ static void say(struct scenario *s, struct apply_host *h, enum call_result resul
         .revision = 1,
         .state = s->habits[h - s->hosts] == PAUSES ? SERVICE_PAUSED : SERVICE_UNHEALTHY,
         .service = "app",
-        .wait.host = s->habits[h - s->hosts] == WAITS_TO_DRAIN ? "b" : nullptr};
+        .wait = {s->habits[h - s->hosts] == WAITS_TO_DRAIN ? "b" : nullptr, LONGEST_DRAIN_MS}};
 
     coordinator_take_answer(&s->c, h, &answer, s->now_ms);
 }
@@ -261,7 +261,8 @@ TEST(apply, the_wait_for_a_drain_counts_only_beyond_the_longest_wait_of_the_rule
     s.hosts[0].drain_ms = drain_ms;
     texts_add(&s.memory, &s.hosts[0].drained, "web/app");
     expect(&s, "canary:a a=refused stopped");
-    assert_true(s.now_ms > RESULT_MS + 4 * drain_ms + drain_rule_longest_wait_ms(3, drain_ms));
+    assert_true(
+        s.now_ms > RESULT_MS + 4 * drain_ms + drain_rule_longest_wait_ms(3, LONGEST_DRAIN_MS));
 }
 
 TEST(apply, hosts_roll_back_at_the_pace_of_their_waves)

@@ -9,12 +9,12 @@ constexpr uint64_t DRAIN_MS = 10'000;
 constexpr uint64_t GRACE_MS = 60'000;
 constexpr size_t PEERS_MAX = 8;
 
-static enum drain_answer answer_for(const char *letters, bool is_well)
+static enum drain_answer answer_for(const char *letters, bool works)
 {
     static char name[] = "nginx";
     static char *const names[] = {name};
     struct drain_peer peers[PEERS_MAX] = {};
-    const struct drain_question q = {{names, 1}, is_well, TICKET, peers, strlen(letters)};
+    const struct drain_question q = {{names, 1}, !works, TICKET, peers, strlen(letters)};
 
     for (size_t i = 0; i < q.n_peers; i++) {
         const int64_t ticket = letters[i] == 'e' ? TICKET - 1 : TICKET + 1;
@@ -41,7 +41,7 @@ TEST(drain_rule, only_an_earlier_ticket_counts_as_gone)
     assert_int_equal(answer_for("l", true), DRAIN_MAY_LEAVE);
 }
 
-TEST(drain_rule, a_host_that_is_not_well_does_not_wait_but_stays_as_the_last)
+TEST(drain_rule, a_failing_host_does_not_wait_but_stays_as_the_last)
 {
     assert_int_equal(answer_for("--", false), DRAIN_MAY_LEAVE);
     assert_int_equal(answer_for("", false), DRAIN_MUST_STAY);
@@ -71,6 +71,6 @@ TEST(
 
 TEST_MAIN(UNIT(drain_rule, half_of_the_well_hosts_go_on_serving),
     UNIT(drain_rule, only_an_earlier_ticket_counts_as_gone),
-    UNIT(drain_rule, a_host_that_is_not_well_does_not_wait_but_stays_as_the_last),
+    UNIT(drain_rule, a_failing_host_does_not_wait_but_stays_as_the_last),
     UNIT(drain_rule,
         a_host_is_well_for_a_minute_beyond_its_drain_and_serves_two_drains_after_its_return))
