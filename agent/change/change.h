@@ -54,6 +54,7 @@ struct file_secrets {
     bool needs_mode;          /* the file has a secret, and only its mode can protect that */
     const int64_t *revisions; /* as secret_revisions in struct rendered_file */
     size_t n_revisions;
+    struct file_attrs section_attrs; /* as `attrs` is before change_stage */
 
     /* Found by change_stage. */
     int64_t attrs_go_back_to; /* the revision of the version whose attributes come back; or 0 */

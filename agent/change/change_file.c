@@ -48,13 +48,21 @@ static bool has_newer_secret(const struct change *c, const struct change_file *f
     return false;
 }
 
-/* Held attributes last until a version changes the service. */
+static bool section_has_new_attrs(const struct change_file *f)
+{
+    const struct file_attrs before = f->known->held_against, now = f->secrets.section_attrs;
+
+    return before.mode != now.mode || before.uid != now.uid || before.gid != now.gid;
+}
+
+/* Held attributes last until a version changes the service. With `rollout = all`, no version is
+ * ever proposed, so only the section tells of a new owner or mode. */
 static const struct file_attrs *held_attrs(const struct change *c, const struct change_file *f)
 {
     if (f->known == NULL || !f->known->has_held_attrs || c->is_proposed) {
         return NULL;
     }
-    if (f->is_lost || f->is_absent || S_ISLNK(f->attrs.mode)) {
+    if (f->is_lost || f->is_absent || S_ISLNK(f->attrs.mode) || section_has_new_attrs(f)) {
         return NULL;
     }
     return &f->known->held_attrs;

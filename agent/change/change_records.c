@@ -158,6 +158,7 @@ static void note_secret(const struct change *c, const struct change_file *f, str
     r->hides_secret = has_secret && (place_wanted_attrs(&f->now, &f->attrs).mode & S_IROTH) == 0;
     r->has_held_attrs = f->secrets.access == ACCESS_HELD;
     r->held_attrs = r->has_held_attrs ? f->attrs : (struct file_attrs){};
+    r->held_against = r->has_held_attrs ? f->secrets.section_attrs : (struct file_attrs){};
 }
 
 static void note_wanted(const struct change *c, const struct change_file *f, struct path_record *r)

@@ -68,6 +68,9 @@ static void encode_appendix(const struct path_record *draft, struct strbuf *out)
         enc_u8(out, draft->is_left_behind);
         enc_varint(out, (uint64_t)draft->reclaimed_at);
     }
+    if (draft->has_held_attrs) {
+        encode_attrs(&draft->held_against, out);
+    }
 }
 
 void path_record_encode(const struct path_record *draft, struct strbuf *out)
@@ -154,6 +157,9 @@ static void decode_appendix(struct dec *d, struct path_record *r)
     r->held_attrs = decode_attrs(d);
     r->is_left_behind = dec_u8(d) != 0;
     r->reclaimed_at = (int64_t)dec_varint(d);
+    if (r->has_held_attrs) {
+        r->held_against = decode_attrs(d);
+    }
 }
 
 static void decode_fields(struct dec *d, struct shared_record *shared)

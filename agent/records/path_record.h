@@ -65,6 +65,7 @@ struct path_record {
     /* A rollback has kept these attributes in place of those of the section (file_access.h). */
     bool has_held_attrs;
     struct file_attrs held_attrs;
+    struct file_attrs held_against; /* those of the section; -1 in a field that it lacks */
 
     /* For path_work.h. */
     bool is_left_behind;  /* it is PATH_KEPT only because the host has left its group */

@@ -138,6 +138,24 @@ class PrivateSecrets(unittest.TestCase):
     def test_so_does_a_rollback_without_tests(self):
         self.roll_back_with_newer_secret("1", "--write-first")
 
+    def test_a_later_mode_counts_also_for_a_service_without_a_canary(self):
+        lab = self.lab
+
+        def write(text, mode):
+            files = service(lab, "named", text + SECRET, f"mode = {mode}\n")
+            files["web/conf.d/named.conf"] = files["web/conf.d/named.conf"].replace("reload", "rollout = all\nreload")
+            lab.write(files)
+
+        write("v1 ", "0644")
+        lab.apply(*self.given)
+        write("v2 ", "0640")
+        lab.apply(*secrets(lab, "db/password: a-second-password\n"))
+        lab.run("rollback", "--yes", "--keep-secrets")
+        self.expect(self.host, {"named": 0o640}, "v1 a-second-password")
+        write("v3 ", "0600")
+        lab.apply()
+        self.expect(self.host, {"named": 0o600}, "v3")
+
 
 if __name__ == "__main__":
     unittest.main()
