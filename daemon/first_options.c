@@ -8,7 +8,6 @@
 
 #include "conf_file.h"
 #include "file.h"
-#include "founding.h"
 #include "ini_file.h"
 #include "joining.h"
 
@@ -20,7 +19,6 @@ static const struct {
     {"join", "*"},
     {"role", "agent"},
     {"initial-cluster", "*"},
-    {"initial-cluster-state", "existing"},
     {"cert-file", "*"},
     {"peer-cert-file", "*"},
     {"listen-peer-urls", "*http://*"},
@@ -72,12 +70,12 @@ static struct findings examine(const char *path, struct bytes text)
     return found;
 }
 
-/* Authentication cannot be switched off again, so an existing store keeps its way. Its disk may not
- * be mounted now. */
+/* Authentication cannot be switched off again, so an existing store keeps its way. Only its data
+ * counts. A guard against founding (founding.h) does not, since the store's error tells the
+ * operator to remove that guard, and the new cluster must then have logins. */
 static bool has_store(const char *data_dir)
 {
-    return file_exists(data_dir != nullptr ? data_dir : DATA_DIR_DEFAULT, "wal") ||
-        founding_note_exists();
+    return file_exists(data_dir != nullptr ? data_dir : DATA_DIR_DEFAULT, "wal");
 }
 
 static int complete(const char *path, struct err *reterr)

@@ -43,7 +43,7 @@ static bool option_forbids(const struct options *o)
     return strcmp(option_string(o, OPT_INITIAL_CLUSTER_STATE), "existing") == 0;
 }
 
-bool founding_note_exists(void)
+static bool note_exists(void)
 {
     struct stat st;
 
@@ -52,7 +52,7 @@ bool founding_note_exists(void)
 
 bool founding_is_noted(const struct options *o)
 {
-    return is_store_of_host(o) && founding_note_exists();
+    return is_store_of_host(o) && note_exists();
 }
 
 bool founding_is_forbidden(const struct options *o)

@@ -15,8 +15,6 @@
 /* The store's unit cannot write to /etc, so it runs decreed with this word as root afterwards. */
 #define FOUNDING_NOTE_WORD "--internal-note-start"
 
-/* Returns whether the store of this host has started before. */
-bool founding_note_exists(void);
 /* Returns whether the note exists, and these options are those of the host's store. */
 bool founding_is_noted(const struct options *o);
 /* Returns whether the note or `initial-cluster-state = existing` forbids a new cluster. */

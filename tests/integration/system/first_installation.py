@@ -49,6 +49,15 @@ class FirstInstallation(unittest.TestCase):
             host.run(f"rm {NOTE}; systemctl start decreed; test -s {NOTE}")
         self.each_way(check)
 
+    def test_a_store_gets_logins_after_its_old_guards_are_removed(self):
+        def check(host, install):
+            host.write(CONF, "initial-cluster-state = existing\n")
+            host.write(NOTE, "of an earlier installation\n")
+            host.run(install, check=False)
+            host.run(f"test ! -e /var/lib/decree/wal; rm {NOTE}; sed -i /existing/d {CONF}; systemctl restart decreed")
+            self.expect_logins(host)
+        self.each_way(check)
+
     def test_a_store_that_starts_after_its_installation_founds_only_once(self):
         def check(host, install):
             host.write(CONF, "dns-nmae = decree.example.org\n")

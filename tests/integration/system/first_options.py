@@ -25,7 +25,7 @@ class FirstOptions(unittest.TestCase):
     def test_a_file_that_decides_nothing_becomes_secure(self):
         for text in ("", "dns-name = decree.example.org", "# secure = no\n", "secure =\n", "auto-tls = no\n", "role = store\n",
                      "listen-client-urls = https://0.0.0.0:3379,http://127.0.0.1:3378\n", "initial-cluster-state = new\n",
-                     "listen-metrics-urls = http://127.0.0.1:2381\n", "dns-nmae = typo\nno pair\n"):
+                     "listen-metrics-urls = http://127.0.0.1:2381\n", "initial-cluster-state = existing\n", "dns-nmae = typo\nno pair\n"):
             with self.subTest(text):
                 self.assertTrue(self.complete(text))
                 self.assertRegex(self.conf.read_text(), r"(?s)^data-dir.*\nsecure = yes\nuser = decree\n$")
@@ -33,7 +33,7 @@ class FirstOptions(unittest.TestCase):
 
     def test_a_file_that_decides_stays_as_it_is(self):
         for text in ("secure = no", "secure = yes", "  Secure: off # on purpose", "role = agent", "join = decree-member-x",
-                     "cert-file = /etc/own.crt", "auto_tls = true", "initial-cluster = a=http://a:2380", "initial-cluster-state = existing",
+                     "cert-file = /etc/own.crt", "auto_tls = true", "initial-cluster = a=http://a:2380",
                      "listen-client-urls = http://127.0.0.1:2379", "no pair\nsecure = no"):
             with self.subTest(text):
                 self.assertFalse(self.complete(text))
