@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "arrival.h"
+#include "script_login.h"
 #include "site_place.h"
 
 enum { GATE_INTERVAL_MS = 30 * 1000 };
@@ -87,6 +88,7 @@ int apply_options_read(
         ret->skips_checks |= ret->writes_first && !ret->is_dry_run && !ret->undoes_alone;
     } else {
         ret->directory = site_place_of(args);
+        ret->shown_directory = script_typed_path(ret->directory);
     }
     if (ret->undoes_alone && word != NULL) {
         return err_set(reterr, -EINVAL,

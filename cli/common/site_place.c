@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "file.h"
+#include "script_login.h"
 #include "shell_word.h"
 
 #define USUAL_DIRECTORY "site"
@@ -129,7 +130,7 @@ int site_place_check(const struct args *args, struct err *reterr)
 
 char *site_place_word(const char *directory)
 {
-    _cleanup_free_ char *word = shell_word(directory);
+    _cleanup_free_ char *word = shell_word(script_typed_path(directory));
 
     return strcmp(directory, site_place_default()) == 0 ? xstrdup("") : xasprintf(" %s", word);
 }

@@ -17,6 +17,17 @@ const char *script_login_hosts(void)
     return getenv(DIRECTORY_VARIABLE) != nullptr ? getenv(HOSTS_VARIABLE) : nullptr;
 }
 
+const char *script_typed_path(const char *path)
+{
+    const char *directory = getenv(DIRECTORY_VARIABLE);
+    _cleanup_free_ char *root = directory != nullptr ? xasprintf("%s/root/", directory) : nullptr;
+
+    if (root == nullptr || !bytes_starts_with(bytes_str(path), bytes_str(root))) {
+        return path;
+    }
+    return path + strlen(root) - 1;
+}
+
 int script_login_ask(const char *host, struct err *reterr)
 {
     const char *directory = getenv(DIRECTORY_VARIABLE);

@@ -15,6 +15,9 @@
 
 /* Returns the script's SSH hosts with commas between, or nullptr if no script runs this command. */
 const char *script_login_hosts(void);
+/* The script puts the workstation's files below a directory of the server. Returns the end of the
+ * path that the user has typed, or the whole path if it lies elsewhere. */
+const char *script_typed_path(const char *path);
 /* Asks the script to log in to this host. Returns 0 or -errno. */
 [[nodiscard]] int script_login_ask(const char *host, struct err *reterr);
 /* Returns false until the script has answered in full. */

@@ -13,9 +13,10 @@ enum apply_kind { APPLY_WRITES, APPLY_REVERTS, APPLY_RESTARTS };
 /* The texts are borrowed, and NULL if they are not given. */
 struct apply_options {
     enum apply_kind kind;
-    const char *directory; /* the directory of the site, in an apply */
-    const char *target;    /* the version named by the user for a rollback */
-    bool undoes_alone;     /* --only: `target` is the version to undo */
+    const char *directory;       /* the directory of the site, in an apply */
+    const char *target;          /* the version named by the user for a rollback */
+    const char *shown_directory; /* `directory` as the user has typed it, for messages */
+    bool undoes_alone;           /* --only: `target` is the version to undo */
     /* A rollback to the current version, which makes the hosts accept a restored store. */
     bool accepts_store;
     /* The automatic rollback runs only while this version is the current version. */

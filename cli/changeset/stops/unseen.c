@@ -123,7 +123,7 @@ static void add_stop(struct walk *w, const struct version_record *v, struct text
     _cleanup_free_ char *cause =
         xasprintf("%s has not seen version %" PRId64 ", which %s has applied %s, and would undo "
                   "newer work in %s%s",
-            c->options->directory, v->number, version_record_user(v), origin, names, doubt);
+            c->options->shown_directory, v->number, version_record_user(v), origin, names, doubt);
 
     if (w->remedy == nullptr) {
         _cleanup_free_ char *remedy = xasprintf(

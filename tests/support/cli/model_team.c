@@ -179,7 +179,7 @@ static struct checkout checkout_of(struct model_team *t)
 static void change(
     struct model_team *t, enum apply_kind kind, struct bytes words, struct strbuf *out)
 {
-    struct apply_options o = {.kind = kind, .directory = "site"};
+    struct apply_options o = {.kind = kind, .directory = "site", .shown_directory = "site"};
     struct wanted w = {.options = &o,
         .checkout = checkout_of(t),
         .checkout_state.failure = strcmp(t->git, "fails") == 0 ? "fatal: bad object HEAD" : NULL,

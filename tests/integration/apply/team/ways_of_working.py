@@ -305,6 +305,12 @@ class ScriptForMacos(Way):
         self.mac.stops("motd a; apply", f"{UNSEEN} 2")
         self.mac("commit; pull; limit 600; apply")
 
+    def test_a_stop_names_an_absolute_path_as_it_was_typed(self):
+        self.job("limit 500; apply; publish")
+        told = self.mac.stops("motd a; apply $PWD/site", f"{UNSEEN} 2")
+        self.assertIn(f" {self.mac.path}/site has not seen", told)
+        self.assertNotIn("/dev/shm/decree.", told)
+
     def test_a_job_stops_at_its_fix(self):
         self.mac("limit 500; apply")
         self.job.stops("motd a; commit; apply", "which cem has applied with uncommitted changes")
