@@ -83,9 +83,39 @@ static enum staged_as judge(struct file_job *job, int outcome)
     return c->is_refused ? STAGED_REFUSED : STAGED_READY;
 }
 
+/* A package keeps the times of modification of its files, so only the time of the inode tells. */
+static bool is_older_than_agent(const struct change *c, const struct stat *st)
+{
+    const int64_t changed_ms = st->st_ctim.tv_sec * 1000 + st->st_ctim.tv_nsec / 1'000'000;
+
+    return changed_ms < (int64_t)c->dir->began_ms;
+}
+
+/* A host that somebody has configured by hand must get its working files back after a failure. The
+ * agent cannot tell them from the defaults of a package, unless a setup has brought them, or the
+ * change leaves them alone, and only adds the files that the host lacks. */
+static bool has_own_files(const struct change *c)
+{
+    bool adds = false, removes = false;
+
+    for (size_t i = 0; i < c->n; i++) {
+        const struct change_file *f = &c->files[i];
+        const bool is_old = f->now.exists && is_older_than_agent(c, &f->now.st);
+
+        if (f->kind == CHANGE_REPLACE && is_old) {
+            return true;
+        }
+        adds = adds || f->kind == CHANGE_CREATE;
+        removes = removes || (f->kind == CHANGE_REMOVE && is_old);
+    }
+    /* A rollback has given the own files of the host a new time. */
+    return (removes && !adds) || c->record.refused != 0;
+}
+
 static struct staged describe(const struct change *c)
 {
     struct staged s = {.is_first = c->is_first,
+        .has_own_files = has_own_files(c),
         .needs_reload = c->is_owed || unit_tasks_exist(c->dir->fd, c->s->name),
         .has_units = change_units_are_concerned(c),
         .has_new_check = c->has_new_check,

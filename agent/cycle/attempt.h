@@ -45,8 +45,8 @@
  * from an outage of the service. The new files are refused if the service works with the previous
  * files, or if it was healthy just before the swap. Otherwise they are put in place again, since
  * their check has passed, and later rounds repeat only the reload. The first files of a service
- * stay even if they fail, unless the service was healthy without them. On a new host they always
- * stay, and no test runs before their swap, since it would only test the defaults of a package.
+ * stay even if they fail, unless the service was healthy without them. If they replace only the
+ * defaults of a package on a new host, they always stay, and no test runs before their swap.
  *
  * Stops. EVENT_STOP cancels a check, a test or a drain, and waits for a write or a reload. If the
  * reload of new files has not begun, the next agent runs it. EVENT_INTERRUPT cancels a command at

@@ -137,6 +137,7 @@ enum staged_as {
 struct staged {
     enum staged_as as;
     bool is_first;      /* the service lacks all its files */
+    bool has_own_files; /* the host may have worked with files that somebody has written */
     bool needs_reload;  /* the program has not loaded the present files */
     bool was_taken;     /* the service has taken files before */
     bool is_refused;    /* the service has refused these files */

@@ -65,8 +65,8 @@ void round_start_attempt(struct round_step *s)
      * kept values and new templates, which may only have moved to new paths. */
     a->is_unstarted =
         a->staged.is_first && (c->values.kept == NULL || !c->round.change.has_new_templates);
-    a->replaces_defaults =
-        s->facts->is_of_new_host && a->staged.revision == 0 && !a->staged.was_taken;
+    a->replaces_defaults = s->facts->is_of_new_host && a->staged.revision == 0 &&
+        !a->staged.was_taken && !a->staged.has_own_files;
     a->is_newcomer = a->staged.is_first || c->values.kept == NULL;
     a->is_live_only = c->round.is_live_only;
     a->follows_cycle = c->values.tried != 0;

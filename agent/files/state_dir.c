@@ -7,6 +7,7 @@
 #include <sys/random.h>
 #include <sys/stat.h>
 
+#include "clock.h"
 #include "file.h"
 #include "log.h"
 
@@ -16,7 +17,7 @@ void state_dir_init(struct state_dir *d, const char *path)
 {
     _cleanup_free_ char *key = path != NULL ? file_load(path, key_name) : NULL;
 
-    *d = (struct state_dir){path, -1, -1, -1, -1, -1, -1, NULL, NULL, ""};
+    *d = (struct state_dir){path, -1, -1, -1, -1, -1, -1, NULL, NULL, "", clock_wall_ms()};
     if (key != NULL && strlen(key) == STAMP_KEY_DIGITS) {
         memcpy(d->stamp_key, key, STAMP_KEY_DIGITS);
     }

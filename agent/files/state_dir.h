@@ -40,6 +40,7 @@ struct state_dir {
     /* Keys the stamps of this host, so that a visitor cannot test guesses of a secret against a
      * stamp. Empty if it is unknown. */
     char stamp_key[STAMP_KEY_DIGITS + 1];
+    uint64_t began_ms; /* when this agent has started, in wall time */
 };
 
 /* Reads only the stamp key, if this user may. */

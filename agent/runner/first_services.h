@@ -1,7 +1,8 @@
 /* A new host has nothing to go back to: before its first files, it has only the defaults of its
  * packages. If nginx fails its verify there because a directory is missing, a rollback would show
  * visitors "Welcome to nginx!", and would look healthy. So the services that come to a new host
- * keep their first files (attempt.h).
+ * keep their first files (attempt.h), unless these replace files that the host had before the
+ * agent.
  *
  * A host is new while no service of a site has files there. The services of that moment are noted
  * on disk, since one of them may get its files long after the others, and after a restart of the

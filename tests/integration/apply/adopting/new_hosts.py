@@ -258,6 +258,12 @@ class MissingRoot(AdoptionCase):
         wait(self.first, "decree hosts | grep '^web2 .*404'")
         self.expect_kept_files(host)
 
+    def test_a_host_that_was_configured_by_hand_rolls_back_to_its_own_files(self):
+        self.adopt_shop("http://localhost/")
+        host = self.join("rm /etc/nginx/sites-enabled/default; echo 'server { listen 80; return 200 own; }' >/etc/nginx/conf.d/shop.conf")
+        wait(self.first, "decree hosts | grep -E '^web2 +refused'")
+        self.assertEqual(host.run("curl -s localhost").stdout, "own")
+
     def test_a_host_with_services_rolls_back_to_the_files_that_a_further_group_replaces(self):
         self.adopt_shop("http://localhost/")
         self.apply({"base/conf.d/motd.conf": "[file motd]\nsrc = motd\ndest = /etc/motd.shop\n", "base/templates/motd": "hello\n"})
