@@ -10,7 +10,7 @@ constexpr uint64_t DRAINS_TO_SERVE = 2;
 /* Rules 1 and 2. */
 struct drain_standing drain_rule_stand(struct drain_history *h, struct drain_condition c)
 {
-    const bool is_absent = c.is_out || c.is_undrained || !c.works;
+    const bool is_absent = c.is_out || c.is_doubted || !c.works;
 
     if (c.is_out && !h->is_out) {
         h->well_until_ms = c.now_ms + c.drain_ms + GRACE_MS;

@@ -5,7 +5,8 @@
  *   1. A host is *well* if it works. A host that is out counts as well for its drain plus a minute,
  *      whatever its tests say, and then no longer.
  *   2. A host *serves* when it has been well and in for two drains, since a balancer takes a host
- *      back more slowly than it takes it out. A change without a drain counts as time out.
+ *      back more slowly than it takes it out. A balancer may also drop a host that changes
+ *      without a drain, or whose last test has failed, so such time counts as time out.
  *   3. A host leaves only if half of the well hosts, and at least one, go on serving. Hosts leave
  *      in the order in which they have asked, and a host that fails does not wait. A paused
  *      host is not well either, but it still has visitors, so it waits.
@@ -34,7 +35,7 @@ constexpr uint64_t DRAIN_MAX_MS = 60 * 60 * 1000; /* the limit of the option `dr
 /* Begin with {0}. A host that has never been seen out or failing serves at once. */
 struct drain_history {
     bool is_out;
-    bool is_absent; /* it is out, changes without a drain, or does not work */
+    bool is_absent; /* it is out, is doubted, or does not work */
     uint64_t well_until_ms, serves_at_ms;
 };
 
@@ -43,7 +44,7 @@ struct drain_condition {
     uint64_t drain_ms; /* the longest drain of its services */
     bool works;        /* it is not paused, and all its services with a drain work */
     bool is_out;       /* it has left for a change */
-    bool is_undrained; /* it changes without a drain, so a balancer may drop it */
+    bool is_doubted;   /* it changes without a drain, or its last test has failed */
 };
 
 struct drain_standing {

@@ -492,11 +492,26 @@ static bool may_restart(const struct service *s)
     return s->reload.units.restarts;
 }
 
+/* Other hosts leave their balancers in reliance on this host. So it must notice its own failure as
+ * soon as a balancer does, which is within a drain. */
+static uint64_t default_verify_interval_ms(const struct service *s)
+{
+    constexpr uint64_t shortest_ms = 1000;
+
+    if (!service_drains_host(s)) {
+        return VERIFY_INTERVAL_MS;
+    }
+    return MIN(MAX(s->announce.drain_ms / 2, shortest_ms), (uint64_t)VERIFY_INTERVAL_MS);
+}
+
 static int complete(struct parser *p)
 {
     struct service *s = &p->s;
     const struct command *reload;
 
+    if (s->delays.verify_interval_ms == UINT64_MAX) {
+        s->delays.verify_interval_ms = default_verify_interval_ms(s);
+    }
     if (s->delays.quiet_max_ms == UINT64_MAX) { /* not given */
         s->delays.quiet_max_ms = 4 * s->delays.quiet_min_ms;
     } else if (s->delays.quiet_max_ms < s->delays.quiet_min_ms) {
@@ -549,7 +564,7 @@ int service_parse_ini(const char *name, const char *path, struct bytes text,
 
     p.s.verify.timeout_ms = VERIFY_TIMEOUT_MS;
     p.s.delays.second_verify_ms = SECOND_VERIFY_MS;
-    p.s.delays.verify_interval_ms = VERIFY_INTERVAL_MS;
+    p.s.delays.verify_interval_ms = UINT64_MAX; /* not given */
     p.s.shrink_max_percent = SHRINK_MAX_PERCENT;
     p.s.delays.quiet_max_ms = UINT64_MAX;
     service_ini_set_group(&p, text);

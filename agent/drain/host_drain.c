@@ -294,6 +294,7 @@ static struct host_exit_facts facts_of(struct host_drain *d, struct drain_survey
         .drain_ms = survey->drain_ms,
         .is_active = d->has_begun && !survey->is_paused,
         .fails = survey->fails,
+        .is_doubted = survey->doubted_until_ms != 0,
         .is_new = d->is_new,
         .is_in_pool = survey->own_pools.n > 0,
         .claim = d->claim,
@@ -328,7 +329,12 @@ static uint64_t step(struct host_drain *d)
     }
     note_absence(d, &survey);
     arena_deinit(&survey.memory);
-    return host_exit_deadline_ms(&d->exit, &f);
+    const uint64_t deadline_ms = host_exit_deadline_ms(&d->exit, &f);
+
+    if (deadline_ms == 0 || survey.doubted_until_ms == 0) {
+        return deadline_ms + survey.doubted_until_ms;
+    }
+    return MIN(deadline_ms, survey.doubted_until_ms);
 }
 
 static void on_timer(uv_timer_t *timer)

@@ -20,6 +20,7 @@ struct drain_survey {
     struct texts pools, own_pools; /* as in drain_board.h; it has the files of the latter */
     uint64_t drain_ms;             /* the longest; a mere proposal does not count */
     bool fails;                    /* a service is down */
+    uint64_t doubted_until_ms; /* a service has failed its last test, and is down from then on */
     bool is_paused;
     bool is_starting;    /* a service with files has had no round yet */
     bool has_site_files; /* any service from the store, also without a drain */

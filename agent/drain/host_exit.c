@@ -18,11 +18,12 @@ static bool is_asking(const struct host_exit *x)
 struct drain_post host_exit_post(struct host_exit *x, const struct host_exit_facts *f)
 {
     const bool is_failing = f->fails || f->is_barred;
+    const bool is_undrained = x->phase == DRAIN_STAYING && x->had_visitors;
     const struct drain_condition condition = {.now_ms = f->now_ms,
         .drain_ms = f->drain_ms,
         .works = f->is_active && !is_failing && x->phase != DRAIN_NEW,
         .is_out = x->phase >= DRAIN_SAMPLING,
-        .is_undrained = x->phase == DRAIN_STAYING && x->had_visitors};
+        .is_doubted = f->is_doubted || is_undrained};
     const bool stays_as_it_is = x->phase == DRAIN_IN || x->phase == DRAIN_ASKING;
 
     x->standing = drain_rule_stand(&x->history, condition);

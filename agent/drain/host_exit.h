@@ -58,6 +58,7 @@ struct host_exit_facts {
     uint64_t drain_ms; /* as in struct drain_condition */
     bool is_active;    /* it is not paused, and its services have begun their work */
     bool fails;        /* a service with a drain is down */
+    bool is_doubted;   /* such a service has failed its last test, and may recover */
     bool is_new;
     bool is_in_pool; /* it has the files of a service with a drain */
     struct host_claim claim;

@@ -340,6 +340,8 @@ static char *sign_of(const struct reporter *r, const struct host_summary *summar
 
 static void write_record(struct reporter *r)
 {
+    /* A description counts as a report, so this question comes first. */
+    const bool may_wait = clock_boot_ms() < r->settles_until_ms && r->handler->is_well(r->data);
     _cleanup_free_ char *alive = xasprintf(FLEET_ALIVE "%s", r->name);
     _cleanup_free_ char *host = xasprintf(FLEET_HOSTS "%s", r->name);
     _cleanup_free_ char *text = r->handler->describe(r->data, r->name);
@@ -349,7 +351,7 @@ static void write_record(struct reporter *r)
     _cleanup_free_ char *sign = sign_of(r, &summary);
     const bool has_summary = summary.pattern[0] != '\0';
 
-    if (!has_summary && clock_boot_ms() < r->settles_until_ms && r->handler->is_well(r->data)) {
+    if (!has_summary && may_wait) {
         r->write_at_ms = clock_boot_ms() + REPORTER_COLLECT_MS;
         return;
     }

@@ -38,7 +38,7 @@ struct reporter_handler {
     void (*on_refused)(void *data);
     /* The host has a turn in an apply. The command hears of it through the answers. */
     bool (*is_in_turn)(void *data);
-    /* It is not paused, and each service is ok, or reloads. */
+    /* It is not paused, each service is ok or reloads, and its last description has its drain. */
     bool (*is_well)(void *data);
 };
 

@@ -97,6 +97,9 @@ static void end_monitored_run(struct service_command *c)
         runner_start_alone(r, &deferred);
     }
     e.kind = EVENT_RECHECKED;
+    if (drains_host(r->env->drains) != nullptr) {
+        host_drain_wake(drains_host(r->env->drains));
+    }
     runner_take(r, e);
 }
 

@@ -1,6 +1,7 @@
 /* A service counts with the definition in use, so a proposed definition counts during its turn. */
 #include "service_drains.h"
 
+#include "clock.h"
 #include "health_option.h"
 #include "page_urls.h"
 #include "record_store.h"
@@ -43,6 +44,23 @@ static bool is_down(const struct runner *r)
         finding_is_set(&c->monitor.watch.failure);
 }
 
+/* A balancer drops a dead host long before the monitor calls its service unhealthy. So no other
+ * host may rely on it from its first failed test on. */
+static void heed_last_test(const struct runner *r, struct drain_survey *survey)
+{
+    const struct sign_outage *outage = &runner_cycle(r)->monitor.judge.signs[SIGN_VERIFY].outage;
+    const uint64_t down_ms = outage->began_ms + r->s->verify.timeout_ms;
+
+    if (outage->n_runs == 0) {
+        return;
+    }
+    if (clock_boot_ms() >= down_ms) {
+        survey->fails = true;
+    } else {
+        survey->doubted_until_ms = MAX(survey->doubted_until_ms, down_ms);
+    }
+}
+
 static bool has_had_round(const struct service_entry *e)
 {
     return cycle_own_status(runner_cycle(e->runner))->whole.state != SERVICE_WAITING;
@@ -80,6 +98,7 @@ static void add_to_survey(const struct service_entry *e, struct drain_survey *su
         texts_add(&survey->memory, &survey->own_pools, pool);
     }
     survey->fails = survey->fails || is_down(e->runner);
+    heed_last_test(e->runner, survey);
 }
 
 static bool has_site_files(const struct service_set *set)

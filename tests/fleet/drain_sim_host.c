@@ -122,7 +122,7 @@ static enum drain_answer judge(
 
 bool drain_sim_is_down(const struct drain_sim *sim, const struct drain_host *h)
 {
-    return sim->now_ms >= h->notices_ms && sim->now_ms < h->dead_until_ms;
+    return sim->now_ms >= h->notices_ms + VERIFY_TIMEOUT_MS && sim->now_ms < h->dead_until_ms;
 }
 
 bool drain_sim_is_active(const struct drain_sim *sim, const struct drain_host *h)
@@ -147,6 +147,7 @@ static struct host_exit_facts facts_of(struct drain_sim *sim, struct drain_host 
         .drain_ms = sim->drain_ms,
         .is_active = drain_sim_is_active(sim, h),
         .fails = drain_sim_is_down(sim, h),
+        .is_doubted = sim->now_ms >= h->notices_ms && sim->now_ms < h->dead_until_ms,
         .is_new = sim->now_ms < h->new_until_ms,
         .is_in_pool = true,
         .claim = claim_of(sim, h),

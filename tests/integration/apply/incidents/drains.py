@@ -105,11 +105,11 @@ class WholeHosts(unittest.TestCase):
     def test_a_host_with_another_dead_service_is_no_substitute(self):
         lab = self.start("a", "b")
         lab.write({"web/templates/proxy": "proxy\n",
-                   "web/conf.d/proxy.conf": f"[service]\nreload = true\nverify = test ! -e {lab.folder}/{{{{.host}}}}.dead\nverify_timeout = 300ms\n"
-                                            f"verify_interval = 1s\ndrain = 300ms\n[file main]\nsrc = proxy\ndest = {lab.folder}/{{{{.host}}}}/proxy\n"})
+                   "web/conf.d/proxy.conf": f"[service]\nreload = true\nverify = test ! -e {lab.folder}/{{{{.host}}}}.dead\nverify_timeout = 2s\n"
+                                            f"drain = 300ms\n[file main]\nsrc = proxy\ndest = {lab.folder}/{{{{.host}}}}/proxy\n"})
         lab.apply()
         pathlib.Path(lab.folder, "b.dead").touch()
-        until(LIMIT_S, "b is down", lambda: "1 down" in lab.run("hosts", code=(0, 1, 6, 7)))
+        until(LIMIT_S, "b has failed a test", lambda: "serves" not in lab.root("get", "_decree/turns/_group/web/.drains/b"))
         line = "untested app on a: not drained, since no other host with this service is well\n"
         self.assertIn(line, lab.change("two"))
         self.assertIn(line, lab.run("put", "/web/a", "put", "--wait"))
@@ -147,6 +147,8 @@ class WholeHosts(unittest.TestCase):
                 lab.write(lab.noting("app", more="drain = 10m") | {"values.yaml": "web: {a: two, b: one}\n"})
                 process = lab.start_apply("--yes")
                 agent = next(a for a in lab.agents if a.name == until(LIMIT_S, "a host is out", lab.drained)[0])
+                until(LIMIT_S, "the host shows as out", lambda: f"{agent.name} " in next((
+                    line for line in lab.run("hosts", code=(0, 1, 6, 7)).splitlines() if "out of its balancers" in line), ""))
                 how(lab, agent)
                 until(LIMIT_S, "the host is in again", lambda: agent.name not in lab.drained())
                 lab.kill_apply(process)
