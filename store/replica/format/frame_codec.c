@@ -320,10 +320,10 @@ static void describe_vitals(struct wire *w, void *object)
     wire_bool(w, &v->repairing);
     wire_bool(w, &v->disk_full);
     if (!w->reads || dec_left(&w->d) > 0) {
-        uint64_t unused = 0; /* two reserved places, after which new figures belong */
+        uint64_t unused[2] = {}; /* two reserved places, after which new figures belong */
 
-        wire_varint(w, &unused);
-        wire_varint(w, &unused);
+        wire_varint(w, &unused[0]);
+        wire_varint(w, &unused[1]);
     }
     w->d.p = w->d.end; /* skips the figures of a newer version */
 }
