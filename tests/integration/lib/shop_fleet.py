@@ -82,6 +82,7 @@ dest = /etc/nginx/conf.d/shop.conf
 src = app.service.tmpl
 """
 DRAINS = {"none": "", "file": "drain = 3s", "catalog": "drain = 3s\nannounce = shop\nannounce_port = 8080\nannounce_check = /health"}
+DRAINS["short"] = DRAINS["catalog"].replace("3s", "1100ms")  # just longer than the longest request
 HAPROXY = """global
     maxconn 500
     nbthread 1
@@ -119,7 +120,7 @@ class ShopCase(FleetCase):
         self.balancer.write("/srv/visitors.py", VISITORS)
         self.apply({"web/templates/shop.conf.tmpl": NGINX, "web/templates/app.service.tmpl": UNIT, "site.conf": "after_rollback = warning\n",
                     "web/conf.d/shop.conf": SERVICE % DRAINS[drain], **values("first")})
-        if drain == "catalog":
+        if "announce" in DRAINS[drain]:
             token = self.decree("token create --agent --group lb").split()[-1]
             install(self.balancer, f"role = agent\nservices-from-store = yes\njoin = {token}\n")
             self.balancer.run("systemctl start decreed-agent")

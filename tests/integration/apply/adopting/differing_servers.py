@@ -101,6 +101,11 @@ class Rounds(FleetCase):
     def secrets(site):
         return f"$(test ! -d {site}-secrets || echo --secrets {site}-secrets)"
 
+    def base(self):
+        """Each round has a directory of its own, which has not seen the earlier versions."""
+        versions = json.loads(self.type("decree site log -o json"))["versions"]
+        return f"--base {max(v['version'] for v in versions if v.get('written', True))}"
+
     def play(self, seed, is_first):
         chance, top, site = random.Random(seed), f"/etc/shop{seed}", f"site{seed}"
         apply = f"decree apply {site} --yes --strict {self.secrets(site)}"
@@ -110,7 +115,7 @@ class Rounds(FleetCase):
             host.run(f"chmod {chance.choice((755, 755, 700))} {top}/ssl; systemctl daemon-reload; systemctl restart daemon")
         self.assertIn("reload = systemd:restart daemon.service", self.type(f"decree adopt web1,web2,web3:{top} {site}"))
         self.assert_site_has_all(site, top)
-        self.apply_unchanged(top, apply)
+        self.apply_unchanged(top, apply if is_first else f"{apply} {self.base()}")
         self.apply_unchanged(top, "decree rollback --yes --strict" + (" 0" if is_first else ""))
         self.type(f"echo after_rollback = warning >>{site}/site.conf")
         self.apply_unchanged(top, apply)
@@ -122,7 +127,7 @@ class Rounds(FleetCase):
         self.assert_site_has_all(site, top)
         self.apply_unchanged(top, apply, edited)
         self.assertIn("The site stays as it is", self.type(f"decree adopt web1,web2,web3:{top} {site}"))
-        self.type("mkdir -p none; touch none/site.conf; decree apply none --yes --prune --keep-files")
+        self.type(f"mkdir -p none; touch none/site.conf; decree apply none --yes --prune --keep-files {self.base()}")
 
     def test_no_byte_changes_and_nothing_restarts(self):
         first = int(os.environ.get("DECREE_SEED", 1))
