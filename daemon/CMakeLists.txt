@@ -3,7 +3,7 @@ add_subdirectory(options)
 # The supervisor, the store process, and the offline work on backups and logs.
 decree_executable(decreed
     SOURCES addresses.c backup_main.c decreed.c heap.c host_names.c installed_join.c log_main.c offline.c
-        conf_file.c first_options.c founding.c join_flags.c promotion.c
+        conf_file.c first_options.c founding_guard.c join_flags.c promotion.c
         kept_sockets.c privileges.c restore_edits.c secure.c store_main.c store_tls.c supervisor.c
     LIBS decree_options decree_node decree_peer decree_replica decree_api decree_before_sleep decree_tls
         decree_fleet decree_notify decree_pin_file PkgConfig::SSL)

@@ -12,7 +12,7 @@
 #include "alloc.h"
 #include "file.h"
 #include "first_options.h"
-#include "founding.h"
+#include "founding_guard.h"
 #include "heap.h"
 #include "installed_join.h"
 #include "joining.h"

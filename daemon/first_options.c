@@ -71,7 +71,7 @@ static struct findings examine(const char *path, struct bytes text)
 }
 
 /* Authentication cannot be switched off again, so an existing store keeps its way. Only its data
- * counts. A guard against founding (founding.h) does not, since the store's error tells the
+ * counts. A guard against founding (founding_guard.h) does not, since the store's error tells the
  * operator to remove that guard, and the new cluster must then have logins. */
 static bool has_store(const char *data_dir)
 {

@@ -20,7 +20,7 @@
 #include "authority.h"
 #include "clock.h"
 #include "file.h"
-#include "founding.h"
+#include "founding_guard.h"
 #include "host_names.h"
 #include "log.h"
 #include "offline.h"

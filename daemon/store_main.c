@@ -16,7 +16,7 @@
 #include "api.h"
 #include "before_sleep.h"
 #include "file.h"
-#include "founding.h"
+#include "founding_guard.h"
 #include "heap.h"
 #include "kept_sockets.h"
 #include "listen_urls.h"

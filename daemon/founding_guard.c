@@ -1,4 +1,4 @@
-#include "founding.h"
+#include "founding_guard.h"
 
 #include <errno.h>
 #include <fcntl.h>

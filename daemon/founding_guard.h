@@ -6,8 +6,8 @@
  *
  * The store of a host is the one that the unit starts, or that root starts with the host's
  * decree.conf and without another data directory. */
-#ifndef DECREE_DAEMON_FOUNDING_H
-#define DECREE_DAEMON_FOUNDING_H
+#ifndef DECREE_DAEMON_FOUNDING_GUARD_H
+#define DECREE_DAEMON_FOUNDING_GUARD_H
 
 #include "options.h"
 
