@@ -100,7 +100,7 @@ class Histories(unittest.TestCase):
     def test_signed_histories_hold(self):
         self.hold(expand(os.environ.get("DECREE_SEEDS", "1-3")), signed_history_of)
 
-    def test_histories_with_drains_hold(self):
+    def test_drained_histories_hold(self):
         self.hold(expand(os.environ.get("DECREE_SEEDS", "5")), functools.partial(with_drains, history_of))
 
     def test_team_histories_hold(self):

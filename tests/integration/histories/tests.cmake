@@ -1,4 +1,4 @@
-foreach(kind random signed team signed_team rollback checkout)
+foreach(kind random signed team signed_team rollback checkout drained)
     decree_python_test(integration/${kind}_histories random_histories.Histories.test_${kind}_histories_hold TIMEOUT 900)
     foreach(seeds 3-14 15-26 27-38 39-50 51-60)
         decree_python_test(integration/${kind}_histories_${seeds} random_histories.Histories.test_${kind}_histories_hold

@@ -106,7 +106,7 @@ class Tunnel(SshdCase):
         self.lab.join("a")
         self.lab.apply()
         self.lab.write({"values.yaml": "web/a: two"})
-        apply = self.start("apply", self.lab.site, "--yes", "--bake", bake)
+        apply = self.start("apply", self.lab.site, "--yes", "--base", "1", "--bake", bake)  # another user has applied version 1
         until(LIMIT_S, "the canary has the version", lambda: self.lab.files() == ["v1 two"])
         return apply
 
