@@ -47,6 +47,13 @@ void drain_judge_hear(const struct drain_sim *sim, struct drain_host *h, uint64_
 
 static bool is_hidden(const struct drain_sim *sim, const struct drain_host *h)
 {
+    const bool has_noticed =
+        sim->now_ms < h->dead_until_ms && has_lasted(sim, h->notices_ms, MARGIN_MS);
+
+    /* An agent that knows of a dead program has no excuse for its silence. */
+    if (has_noticed && is_store_calm(sim) && sim->posts[h - sim->hosts].serves) {
+        return false;
+    }
     return h->hidden_since_ms != 0 || sim->now_ms < h->excused_until_ms;
 }
 
