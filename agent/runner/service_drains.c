@@ -66,6 +66,18 @@ static bool has_had_round(const struct service_entry *e)
     return cycle_own_status(runner_cycle(e->runner))->whole.state != SERVICE_WAITING;
 }
 
+/* A state such as `held` hides whether the program runs with the files that it has. */
+static bool runs_with_files(const struct service_entry *e)
+{
+    _cleanup_record_set_ struct record_set record =
+        record_store_service(e->set->runners.dir, e->name);
+
+    if (service_state_has(runner_status(e->runner).state, TRAIT_WORKS)) {
+        return true;
+    }
+    return record.taken_ms != 0 && !is_down(e->runner);
+}
+
 /* A service with a condition counts as off until its first round has read the condition. */
 static bool has_yet_to_pass(const struct service_entry *e)
 {
@@ -75,8 +87,7 @@ static bool has_yet_to_pass(const struct service_entry *e)
     if (!has_had_round(e)) {
         return true;
     }
-    return !runner_is_off(e->runner) &&
-        !service_state_has(runner_status(e->runner).state, TRAIT_WORKS);
+    return !runner_is_off(e->runner) && !runs_with_files(e);
 }
 
 static void add_to_survey(const struct service_entry *e, struct drain_survey *survey)

@@ -137,6 +137,20 @@ class WholeHosts(unittest.TestCase):
         hold.unlink()
         until(LIMIT_S, "it is in", lambda: not lab.drained())
 
+    def test_a_new_host_enters_although_a_put_is_held(self):
+        lab = self.start("a", "b")
+        lab.write({"web/templates/slow": "slow\n",
+                   "web/conf.d/slow.conf": f"[service]\nshell = yes\nreload = while [ -e {lab.folder}/hold ]; do sleep 0.05; done\ndrain = 300ms\n"
+                                           f"[file main]\nsrc = slow\ndest = {lab.folder}/{{{{.host}}}}/slow\n"})
+        lab.apply()
+        lab.run("put", "/web/a", "wrong", "--wait", code=REFUSED)
+        hold = pathlib.Path(lab.folder, "hold")
+        hold.touch()
+        lab.start("c")
+        until(LIMIT_S, "it has the accepted value, and is held", lambda: "app: held" in lab.run("hosts", "c", code=(0, 1, 6, 7)))
+        hold.unlink()
+        until(LIMIT_S, "it is in", lambda: not lab.drained())
+
     def test_a_pause_a_stop_and_a_kill_leave_no_host_out(self):
         def interrupt(how):
             """A returned host would need twice this drain until it serves, so each way gets new hosts."""
