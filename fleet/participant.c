@@ -1,6 +1,7 @@
 /* Each step first asks whether the turn must end, and only then whether it can go on. */
 #include "participant.h"
 
+#include "due_time.h"
 #include "plan_wait.h"
 
 enum {
@@ -362,12 +363,6 @@ enum participant_work participant_step(struct participant *p, const struct parti
     return go_on(p, f);
 }
 
-/* Returns the earlier of two times, of which 0 means never. */
-static uint64_t earlier_ms(uint64_t a_ms, uint64_t b_ms)
-{
-    return a_ms == 0 || b_ms == 0 ? a_ms + b_ms : MIN(a_ms, b_ms);
-}
-
 uint64_t participant_deadline_ms(const struct participant *p, const struct participant_facts *f)
 {
     const bool becomes_overdue = p->unfinished_ms != 0 && !participant_is_overdue(p, f->now_ms);
@@ -377,7 +372,7 @@ uint64_t participant_deadline_ms(const struct participant *p, const struct parti
         return overdue_ms;
     }
     if (awaits_rest(p, f)) {
-        return earlier_ms(borrow_deadline_ms(p, f), overdue_ms);
+        return due_time_earlier_ms(borrow_deadline_ms(p, f), overdue_ms);
     }
-    return earlier_ms(earlier_ms(p->back_at_ms, p->test_at_ms), overdue_ms);
+    return due_time_earlier_ms(due_time_earlier_ms(p->back_at_ms, p->test_at_ms), overdue_ms);
 }

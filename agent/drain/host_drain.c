@@ -6,6 +6,7 @@
 #include "clock.h"
 #include "drain_board.h"
 #include "drain_file.h"
+#include "due_time.h"
 #include "log.h"
 #include "open_connections.h"
 #include "record_store.h"
@@ -116,7 +117,7 @@ static void on_closed_connections(struct service_command *c)
     if (!c->ok && d->exit.phase == DRAIN_CLOSING) {
         (void)set_text(&d->closing_gap,
             "connections have outlasted the drain, and the reload that should close them has "
-            "failed");
+            "failed; see the log of nginx or HAProxy");
     }
     host_drain_wake(d);
 }
@@ -329,12 +330,7 @@ static uint64_t step(struct host_drain *d)
     }
     note_absence(d, &survey);
     arena_deinit(&survey.memory);
-    const uint64_t deadline_ms = host_exit_deadline_ms(&d->exit, &f);
-
-    if (deadline_ms == 0 || survey.doubted_until_ms == 0) {
-        return deadline_ms + survey.doubted_until_ms;
-    }
-    return MIN(deadline_ms, survey.doubted_until_ms);
+    return due_time_earlier_ms(host_exit_deadline_ms(&d->exit, &f), survey.doubted_until_ms);
 }
 
 static void on_timer(uv_timer_t *timer)

@@ -1,6 +1,7 @@
 /* Each step first asks whether the host's changes still want it out, and only then goes on. */
 #include "host_exit.h"
 
+#include "due_time.h"
 #include "macros.h"
 
 /* A change of the store's leader must not cost a host its drain. */
@@ -194,12 +195,6 @@ enum host_exit_work host_exit_step(struct host_exit *x, const struct host_exit_f
     unreachable();
 }
 
-/* Returns the earlier of two times, of which 0 means never. */
-static uint64_t earlier_ms(uint64_t a_ms, uint64_t b_ms)
-{
-    return a_ms == 0 || b_ms == 0 ? a_ms + b_ms : MIN(a_ms, b_ms);
-}
-
 static uint64_t end_of_phase_ms(const struct host_exit *x, const struct host_exit_facts *f)
 {
     const uint64_t recheck_ms = f->is_barred && !f->is_busy ? x->recheck_ms : 0;
@@ -213,7 +208,7 @@ static uint64_t end_of_phase_ms(const struct host_exit *x, const struct host_exi
     case DRAIN_DRAINING:
         return x->left_ms + f->claim.wait_ms;
     case DRAIN_RETURNING:
-        return earlier_ms(x->since_ms + f->patience_ms, recheck_ms);
+        return due_time_earlier_ms(x->since_ms + f->patience_ms, recheck_ms);
     default:
         return 0;
     }
@@ -221,7 +216,7 @@ static uint64_t end_of_phase_ms(const struct host_exit *x, const struct host_exi
 
 uint64_t host_exit_deadline_ms(const struct host_exit *x, const struct host_exit_facts *f)
 {
-    return earlier_ms(end_of_phase_ms(x, f), x->standing.ends_ms);
+    return due_time_earlier_ms(end_of_phase_ms(x, f), x->standing.ends_ms);
 }
 
 bool host_exit_is_ready(const struct host_exit *x)

@@ -2,6 +2,7 @@
 #include "service_drains.h"
 
 #include "clock.h"
+#include "first_services.h"
 #include "health_option.h"
 #include "page_urls.h"
 #include "record_store.h"
@@ -115,7 +116,7 @@ static void add_to_survey(const struct service_entry *e, struct drain_survey *su
 static bool has_site_files(const struct service_set *set)
 {
     service_set_for_each_with_guests (e, set) {
-        if (e->feed->s->group != nullptr && has_files(e)) {
+        if (first_services_has_files(set->runners.dir, e->feed->s)) {
             return true;
         }
     }
