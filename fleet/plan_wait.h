@@ -41,7 +41,7 @@ void plan_wait_drop(struct plan_wait *w, struct plan_host *h, bool was_paused_be
 
 /* Returns the time at which the command stops waiting, unless news comes first. */
 uint64_t plan_wait_deadline_ms(const struct plan_wait *w);
-/* Returns whether the hosts that still say that they are working now count as refusing. */
+/* Returns whether the longest wait is over, so a host still at work counts as refusing. */
 bool plan_wait_is_exhausted(const struct plan_wait *w, uint64_t now_ms);
 
 #endif

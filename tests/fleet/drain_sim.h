@@ -156,7 +156,7 @@ bool drain_sim_is_down(const struct drain_sim *sim, const struct drain_host *h);
 
 /* ---- drain_sim_judge.c ---- */
 
-/* The host has a fault that only its next write can tell the others. */
+/* Notes a fault of the host. Its peers learn of the fault only from its next write. */
 void drain_judge_hide(const struct drain_sim *sim, struct drain_host *h);
 /* The store has got a write that the host has sent at this time, or has ended its lease. */
 void drain_judge_hear(const struct drain_sim *sim, struct drain_host *h, uint64_t sent_ms);

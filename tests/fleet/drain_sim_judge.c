@@ -207,7 +207,7 @@ static void judge_wait(struct drain_sim *sim, const struct drain_host *h)
     }
 }
 
-/* A host that falls ill or recovers changes the counts, and with them who may leave. */
+/* A failure or a recovery changes the counts of the rule, so the order holds only in calm times. */
 static void judge_order(struct drain_sim *sim, struct drain_host *h)
 {
     const uint64_t calm_ms = MAX(sim->shaken_ms, sim->outage_until_ms) + MARGIN_MS;

@@ -34,7 +34,7 @@ void changes_find_altered(const struct four_texts *t, struct arena *a, struct te
 
 struct undone_parts {
     size_t n;               /* so many parts of the undone version are not live */
-    struct texts returning; /* the places of those that the new version has, unchanged */
+    struct texts returning; /* the places of the parts that come back unchanged */
 };
 
 /* Here TEXT_BEFORE is an undone version, and TEXT_AFTER its rollback. Adds to *ret. A part is a

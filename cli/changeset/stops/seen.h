@@ -27,7 +27,7 @@ bool seen_itself(const struct changeset *c, const struct version_record *v);
  * the snapshot has the history of git, and never grows. */
 size_t seen_count_missed(const struct changeset *c);
 
-/* The texts that git has from one version on. */
+/* Tells for each file of a version whether git has its text, in its commit or a later commit. */
 struct seen_files {
     const struct version_record *version;
     const struct site *site;

@@ -136,7 +136,7 @@ static void add_stop(struct walk *w, const struct version_record *v, struct text
 
 /* ---- the comparison ---- */
 
-/* Notes the files that this version has changed, and whose text is in git. */
+/* Notes each changed file of this version as seen if git has its text. */
 static void note_seen_files(struct walk *w, const struct version_record *v,
     const struct site *const sites[TEXT_ROLES], const struct four_texts *changed, size_t n)
 {
