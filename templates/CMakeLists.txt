@@ -1,5 +1,5 @@
 decree_library(templates
-    SOURCES eval.c eval_pipeline.c format.c function.c function_builtin.c function_compare.c
+    SOURCES eval.c eval_pipeline.c final_breaks.c format.c function.c function_builtin.c function_compare.c
         function_confd.c function_json.c function_keys.c gonum.c gopath.c gotext.c gotime.c lexer.c
         lint.c method_time.c parse.c parse_pipeline.c parser.c render.c template.c value.c
         catalog_values.c collection.c consul_keys.c consul_lists.c consul_text.c function_catalog.c

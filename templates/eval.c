@@ -2,6 +2,7 @@
  * and returns how the list around it goes on. */
 #include "eval.h"
 
+#include "final_breaks.h"
 #include "format.h"
 #include "function.h"
 #include "line_origins.h"
@@ -304,11 +305,17 @@ static enum flow walk_list(struct render *r, const struct value *dot, const stru
 
 bool eval_template(struct render *r, const struct value *dot)
 {
+    const size_t len_before = r->out->len;
     enum flow flow;
 
     r->at = &start;
     eval_push(r, BYTES_LITERAL("$"), dot);
     flow = walk_list(r, dot, &r->t->root->body);
     decree_assert(r->depth == 0 && (flow == FLOW_NEXT || flow == FLOW_FAILED));
+    if (flow == FLOW_NEXT && r->t->syntax.trims_blocks) {
+        const struct bytes output = bytes_skip(strbuf_bytes(r->out), len_before);
+
+        flow = walk_text(r, &start, final_breaks_missing(r->t->source, output));
+    }
     return flow == FLOW_NEXT;
 }

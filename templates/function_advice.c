@@ -47,6 +47,7 @@ static const struct habit habits[] = {
     {" empty ", "not"},
     {" required mandatory lookup ", "value \"/path/name\", which fails for a missing value"},
     {" cget cgets cgetv cgetvs ", "value, and keep the key as a secret of Decree"},
+    {" ansible_managed ", "a text of your own, such as Managed by Decree"},
     {" tpl ", "!template before the value in its YAML"},
     {" until untilStep ", "seq FIRST LAST"},
     {" add1 ", "add N 1"},

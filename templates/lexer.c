@@ -41,6 +41,15 @@ static bool skip_spaces(struct lexer *l)
     return n > 0;
 }
 
+static void skip_line_break(struct lexer *l)
+{
+    const size_t n = peek(l, 0) == '\r' ? 1 : 0;
+
+    if (peek(l, n) == '\n') {
+        skip(l, n + 1);
+    }
+}
+
 /* Returns the next n bytes as a token. */
 static struct token take(struct lexer *l, enum token_kind kind, size_t n)
 {
@@ -83,6 +92,9 @@ static bool skip_comment(struct lexer *l, size_t mark)
         if (trim || bytes_starts_with(s, l->right)) {
             skip(l, end + l->right.len + (trim ? 2 : 0) - l->pos);
             (void)(trim && skip_spaces(l));
+            if (l->trims_blocks) {
+                skip_line_break(l);
+            }
             return true;
         }
     }
@@ -290,6 +302,9 @@ static struct token lex_action(struct lexer *l)
         t = take(l, TOKEN_RIGHT_DELIM, l->right.len + (trim ? 1 : 0));
         l->in_action = false;
         (void)(trim && skip_spaces(l));
+        if (l->drops_break) {
+            skip_line_break(l);
+        }
         return t;
     }
     if (l->pos == l->input.len) {
@@ -302,8 +317,54 @@ static struct token lex_action(struct lexer *l)
     return t;
 }
 
+/* ---- trim_blocks ---- */
+
+static bool has_pipe(struct lexer ahead)
+{
+    for (;;) {
+        const enum token_kind kind = lex_action(&ahead).kind;
+
+        if (kind == TOKEN_PIPE || kind == TOKEN_RIGHT_DELIM || kind == TOKEN_ERROR) {
+            return kind == TOKEN_PIPE;
+        }
+    }
+}
+
+/* Whether Jinja writes the action that begins here as {% … %}. */
+static bool is_statement(struct lexer ahead)
+{
+    const struct token first = lex_action(&ahead);
+
+    switch (first.kind) {
+    case TOKEN_BLOCK:
+    case TOKEN_BREAK:
+    case TOKEN_CONTINUE:
+    case TOKEN_DEFINE:
+    case TOKEN_ELSE:
+    case TOKEN_END:
+    case TOKEN_IF:
+    case TOKEN_RANGE:
+    case TOKEN_WITH:
+        return true;
+    case TOKEN_VARIABLE: {
+        const enum token_kind second = lex_action(&ahead).kind;
+
+        return second == TOKEN_DECLARE || second == TOKEN_ASSIGN;
+    }
+    case TOKEN_IDENTIFIER:
+        return bytes_is(first.text, "include") && !has_pipe(ahead);
+    default:
+        return false;
+    }
+}
+
 struct token lexer_next(struct lexer *l)
 {
     decree_assert(l->line > 0 && l->action_pos <= l->pos);
-    return l->in_action ? lex_action(l) : lex_text(l);
+    const struct token t = l->in_action ? lex_action(l) : lex_text(l);
+
+    if (t.kind == TOKEN_LEFT_DELIM) {
+        l->drops_break = l->trims_blocks && is_statement(*l);
+    }
+    return t;
 }

@@ -53,7 +53,9 @@ struct lexer {
     struct bytes left, right; /* the delimiters; borrowed */
     size_t pos;
     uint32_t line;
+    bool trims_blocks;
     bool in_action;
+    bool drops_break; /* the line break after the last action */
     size_t action_pos; /* the {{ of the last action */
     uint32_t action_line;
 };

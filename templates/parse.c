@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "final_breaks.h"
 #include "gotext.h"
 #include "parser.h"
 
@@ -286,9 +287,11 @@ int parse_template(struct template *t, parse_find_function find, struct err *ret
         return err_set(
             reterr, -EINVAL, "%s: the template is larger than %d bytes", t->name, SOURCE_BYTES_MAX);
     }
-    p.lexer = (struct lexer){.input = t->source,
+    p.lexer = (struct lexer){
+        .input = t->syntax.trims_blocks ? final_break_drop(t->source) : t->source,
         .left = bytes_str(t->syntax.left_delimiter),
         .right = bytes_str(t->syntax.right_delimiter),
+        .trims_blocks = t->syntax.trims_blocks,
         .line = 1};
     p.token = lexer_next(&p.lexer);
     ok = parse_file(&p);

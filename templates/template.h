@@ -25,6 +25,7 @@ struct template_syntax {
     enum template_dialect dialect;
     const char *left_delimiter, *right_delimiter; /* NULL or "": two braces */
     bool fails_on_missing_field;                  /* of a map */
+    bool trims_blocks;                            /* line breaks are dropped as in Ansible */
 };
 
 /* As template_parse. The template keeps a copy of the syntax. */

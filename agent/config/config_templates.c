@@ -194,6 +194,7 @@ static int load_template(struct loading *x, struct template **ret, struct err *r
     int rc;
 
     strbuf_append_str(&id, x->syntax->dialect == TEMPLATE_CONSUL ? "consul\n" : "");
+    strbuf_append_str(&id, x->syntax->trims_blocks ? "trim_blocks\n" : "");
     if (x->syntax->left_delimiter != NULL) {
         strbuf_printf(&id, "%s %s\n", x->syntax->left_delimiter, x->syntax->right_delimiter);
     }
@@ -293,7 +294,8 @@ static int add_template(
 {
     const struct template_syntax syntax = {.dialect = f->dialect,
         .left_delimiter = f->left_delimiter,
-        .right_delimiter = f->right_delimiter};
+        .right_delimiter = f->right_delimiter,
+        .trims_blocks = f->trims_blocks};
     struct loading x = {.l = l, .syntax = &syntax, .path = f->src};
     const bool reads_fields = f->name_field != NULL || f->filter.field != NULL;
     struct template *t = NULL;

@@ -130,8 +130,9 @@ struct service_file {
     struct command check; /* of this file alone: its words are templates with {{.src}}, the staged
                              file, and {{.dest}} */
     struct template *template;     /* owned; may have other owners. Of the other kinds: empty */
-    enum template_dialect dialect; /* the loader parses the template with these three */
+    enum template_dialect dialect; /* the loader parses the template with these four */
     char *left_delimiter, *right_delimiter; /* owned, or NULL */
+    bool trims_blocks;
     int line, src_line;                     /* of the section, and of its option for `src` */
     bool makes_dir;                         /* a missing directory of dest is made */
     bool skips_failed;                      /* of a set: a member that fails is left out */

@@ -375,6 +375,11 @@ static int set_delimiters(struct parser *p, const char *value)
     return 0;
 }
 
+static int set_trim_blocks(struct parser *p, const char *value)
+{
+    return take_yes(p, value, &p->file->trims_blocks);
+}
+
 static int set_instances_min(struct parser *p, const char *value)
 {
     const size_t len = strcspn(value, " %");
@@ -514,6 +519,7 @@ static const struct row rows[] = {
     {"mkdir", ANY_FILE, set_mkdir, 0},
     {"dialect", ANY_FILE | UNIT, set_dialect, 0},
     {"delimiters", ANY_FILE | UNIT, set_delimiters, 0},
+    {"trim_blocks", ANY_FILE | UNIT, set_trim_blocks, 0},
     {"on_error", FILES, set_on_error, 0},
     {"when", SERVICE | PLAIN | TREE | JOB | UNIT, set_when, 0},
     {"only_on", SERVICE | PLAIN | TREE | JOB | UNIT, service_ini_set_only_on, 0},

@@ -99,6 +99,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     render(bytes_make(data, size), (struct template_syntax){0});
     render(bytes_make(data, size), (struct template_syntax){.dialect = TEMPLATE_CONSUL});
-    render(bytes_make(data, size), (struct template_syntax){TEMPLATE_CONSUL, "(", ")}}", true});
+    render(bytes_make(data, size), (struct template_syntax){TEMPLATE_CONSUL, "(", ")}}", true, true});
+    render(bytes_make(data, size), (struct template_syntax){.trims_blocks = true});
     return 0;
 }

@@ -194,6 +194,33 @@ TEST(dialects, delimiters_of_any_length_trim_and_comment)
     }
 }
 
+TEST(dialects, trim_blocks_drops_the_line_breaks_that_ansible_drops)
+{
+    static const char *const rows[][2] = {
+        {"{{if true}}\na\n{{else}}\nb\n{{end}}\nc", "a\nc"},
+        {"  {{if true}}\n  a\n  {{end}}\n\nb", "    a\n  \nb"},
+        {"{{if true}} \na{{end}}", " \na"},
+        {"{{$x := 1}}\n{{$x = 2}}\n{{$x}}\n{{/* note */}}\na", "2\na"},
+        {"{{print ($x := 1)}}\na", "1\na"},
+        {"{{range seq 1 3}}\n{{if eq . 2}}\n{{continue}}\n{{end}}\n{{.}}\n{{end}}\n", "1\n3\n"},
+        {"{{define `d`}}\na{{end}}\n{{template `d`}}\n{{block `b` 1}}\nb\n{{end}}\nc", "a\nb\nc"},
+        {"{{if true}}a{{end}}{{``}}\nb", "a\nb"},
+        {"{{if true -}}\n\n a\n{{- end}}\nb", "ab"},
+        {"{{if true}}\r\na\r\n{{end}}\r\n", "a\r\n"},
+        {"{{if true}}a{{end}}\r\n", "a\r\n"},
+        {"{{if true}}a{{end}}\n\n", "a\n\n"},
+        {"{{if false}}\na\n{{end}}\n", "\n"},
+        {"{{\"a\\n\"}}\n", "a\n"},
+        {"", ""},
+        {"{{if true}}\n{{end}}\n{{len 1}}\n", "!:3:"},
+        {"{{include \"a\n", "!quote is missing"},
+    };
+
+    for (size_t i = 0; i < ARRAY_SIZE(rows); i++) {
+        check((struct template_syntax){.trims_blocks = true}, rows[i][0], rows[i][1]);
+    }
+}
+
 static void append_call(struct strbuf *out, const struct function *f, uint64_t seed)
 {
     static const char *const words[] = {"``", "`/`", "`a`", "`web`", "`@`", "`(.*)`", "`$1${`",
@@ -237,4 +264,5 @@ TEST(dialects, a_limit_gives_an_error_and_never_other_output)
 TEST_MAIN(UNIT(dialects, own_functions_give_their_results),
     UNIT(dialects, functions_of_consul_template_give_their_results),
     UNIT(dialects, delimiters_of_any_length_trim_and_comment),
+    UNIT(dialects, trim_blocks_drops_the_line_breaks_that_ansible_drops),
     UNIT(dialects, a_limit_gives_an_error_and_never_other_output))

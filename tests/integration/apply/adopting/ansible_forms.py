@@ -13,7 +13,7 @@ from site_folder import SiteFolder
 
 ABSENT = object()
 EDGES = [True, False, 0, "", [], ABSENT]
-USUAL = [5, " Two words ", "10.11", ["b", "a", "C", "d"], [10, 9, 100], {"B": 1, "a": 2}, [{"user": "u"}, {"user": "v"}]]
+USUAL = [5, " Two words ", "10.11", "a\n b\n\nc", ["b", "a", "C", "d"], [10, 9, 100], {"B": 1, "a": 2}, [{"user": "u"}, {"user": "v"}]]
 FAILED = "(fails)"
 # Only Debian's own Python has its Ansible. Each line is the JSON of a call, or of its result.
 SERVER = f"""
@@ -80,9 +80,10 @@ class Forms(unittest.TestCase):
 
     def results(self, jinja, decree, value):
         variables = {} if value is ABSENT else {"x": value}
-        template = '{{with value "/app"}}' + re.sub(r"\bX\b", '(value "/app/x")', decree) + "{{end}}"
+        definition, form = re.fullmatch(r"(\{\{define .*?\{\{end}})?(.*)", decree).groups("")
+        template = definition + '{{with value "/app"}}' + re.sub(r"\bX\b", '(value "/app/x")', form) + "{{end}}"
         text, is_warned = self.render(SiteFolder(self, template, json.dumps({"app": {"other": 1, **variables}})))
-        wanted = by_ansible(jinja, {**variables, "item": variables})
+        wanted = by_ansible(jinja, {**variables, "item": variables, "ansible_managed": "Ansible managed"})
         if "b64encode" in jinja and isinstance(value, bool):
             wanted = by_ansible(jinja, {"x": str(value).lower()})
         return meaning(jinja, wanted), meaning(jinja, text), is_warned
@@ -122,8 +123,3 @@ class Forms(unittest.TestCase):
                  "ansible_processor_vcpus": os.cpu_count(), "groups": {"web": ["h1", "h2"]}, "group_names": ["web"],
                  "ansible_memtotal_mb": os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 20}
         self.assertEqual(text.split("|"), [meaning(jinja, by_ansible(jinja, facts)) for jinja, _ in pairs])
-
-    def test_a_hyphen_in_front_drops_the_line_of_a_tag(self):
-        jinja = "a\n{% for r in x %}\n{% if r %}\n  b {{ r }}\n{% endif %}\n{% endfor %}\n\n  c\n"
-        decree = 'a\n{{- range value "/x"}}\n{{- if ne . 0}}\n  b {{.}}\n{{- end}}\n{{- end}}\n\n  c\n'
-        self.assertEqual(SiteFolder(self, decree, "x: [1, 0, 2]\n").text(), by_ansible(jinja, {"x": [1, 0, 2]}))
