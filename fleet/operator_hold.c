@@ -21,7 +21,8 @@ struct operator_hold operator_hold_read(struct arena *a, const json_t *json)
         .is_set = field_flag(json, "active"),
         .until_ms = field_count(json, "until_ms"),
         .by = read_text(a, json, "by"),
-        .reason = read_text(a, json, "reason")};
+        .reason = read_text(a, json, "reason"),
+        .user = read_text(a, json, "user")};
 }
 
 struct operator_hold operator_hold_parse(struct arena *a, struct bytes text)
@@ -38,6 +39,7 @@ json_t *operator_hold_json(const struct operator_hold *h)
 
     field_set_count(json, "until_ms", h->until_ms);
     field_set_text(json, "by", h->by);
+    field_set_text(json, "user", h->user);
     field_set_text(json, "reason", h->reason);
     return json;
 }
@@ -68,7 +70,11 @@ char *operator_hold_sentence(const struct operator_hold *h)
 {
     struct strbuf out = {0};
 
-    strbuf_printf(&out, "by %s", h->by);
+    if (h->user != nullptr && h->user[0] != '\0') {
+        strbuf_printf(&out, "by %s (%s)", h->user, h->by);
+    } else {
+        strbuf_printf(&out, "by %s", h->by);
+    }
     append_time(&out, "since", h->since_ms);
     if (h->until_ms != 0) {
         append_time(&out, "until", h->until_ms);

@@ -14,6 +14,8 @@ struct operator_hold {
     bool is_set;      /* false: the order ends an earlier order */
     int64_t until_ms; /* when the order expires; 0 if it lasts until the next order */
     const char *by, *reason;
+    /* The name under which the store has authenticated `by`; NULL or "" if it is unknown. */
+    const char *user;
 };
 
 /* These return the order, with its texts in the arena. Invalid input gives an unset order. */
@@ -25,8 +27,8 @@ char *operator_hold_format(const struct operator_hold *h);
 
 /* Returns whether the order is set, and has not expired. */
 bool operator_hold_is_active(const struct operator_hold *h, int64_t now_ms);
-/* Returns a text such as "by ann@laptop since 2026-03-01 02:10 UTC: incident 4711", which the
- * caller frees. */
+/* Returns a text such as "by ci (ann@laptop) since 2026-03-01 02:10 UTC: incident 4711", which
+ * the caller frees. */
 char *operator_hold_sentence(const struct operator_hold *h);
 
 #endif

@@ -6,6 +6,7 @@
 #include "clock.h"
 #include "commands.h"
 #include "table.h"
+#include "user_name.h"
 
 int hold_order_read(const struct args *args, bool is_set, struct arena *memory,
     struct operator_hold *ret, struct err *reterr)
@@ -31,4 +32,11 @@ int hold_order_read(const struct args *args, bool is_set, struct arena *memory,
         .reason = text_keep(memory, reason)};
     ret->until_ms = duration_ms != 0 ? ret->since_ms + (int64_t)duration_ms : 0;
     return 0;
+}
+
+void hold_order_name_user(struct operator_hold *order, struct rpc *rpc, struct arena *memory)
+{
+    _cleanup_free_ char *user = user_name_own(rpc);
+
+    order->user = text_keep(memory, user);
 }

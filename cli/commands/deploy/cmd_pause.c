@@ -80,6 +80,7 @@ static int run(struct cli *cli, const struct args *args, bool is_set)
     if (r != 0) {
         return cmd_fail(r, &e);
     }
+    hold_order_name_user(&q.order, cli->rpc, &memory);
     return pause_hosts(cli, hosts, q);
 }
 

@@ -33,6 +33,7 @@ static int run_freeze(struct cli *cli, const struct args *args)
     if (r != 0) {
         return cmd_fail(r, &e);
     }
+    hold_order_name_user(&order, cli->rpc, &memory);
     text = operator_hold_format(&order);
     sentence = operator_hold_sentence(&order);
     r = change(cli, "/kv/txn",

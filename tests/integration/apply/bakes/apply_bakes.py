@@ -94,7 +94,7 @@ class Freeze(BakeCase):
         lab.run("site", "freeze", code=USAGE)
         self.assertIn("_deploy", lab.run("site", "freeze", "-m", "x", user=lab.login("ann"), code=4))
         lab.run("site", "freeze", "-m", "the \x1b[2J sale")
-        self.assertRegex(lab.apply(code=SAID_NO), r"frozen by \S+ since .* UTC: the \S+2J sale\n.*--ignore-freeze")
+        self.assertRegex(lab.apply(code=SAID_NO), r"frozen by root \(\S+\) since .* UTC: the \S+2J sale\n.*--ignore-freeze")
         self.assertIn("no version before version 1", lab.run("rollback", "--yes", code=SAID_NO))
         self.assertIn("warning: the site is frozen", lab.apply("--dry-run"))
         self.assertEqual((lab.versions(), self.harmed("two")), ([1], []))

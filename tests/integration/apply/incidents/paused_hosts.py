@@ -34,7 +34,7 @@ class Pauses(BakeCase):
         lab.run("pause", "a", code=USAGE)
         self.assertIn("a: paused", lab.run("pause", "a", "-m", "incident 4711"))
         pathlib.Path(lab.folder, "a/app").write_text("by hand\n")
-        named = r"a\b.*by \S+@\S+ since 20.* UTC: incident 4711"
+        named = r"a\b.*by root \(\S+@\S+\) since 20.* UTC: incident 4711"
         lab.write({"web/templates/app": 'v2 {{getv "/web/a"}}\n', "web/conf.d/new.conf": lab.service("new"), "web/templates/new": "x"})
         lab.apply("--strict", code=REFUSED)
         told = lab.apply()
