@@ -21,6 +21,7 @@ static const struct read {
     {V3_APPLIES, V3_APPLIES, false},
     {"/v3/maintenance/status", "/maintenance/status", false},
     {"/v3/cluster/member/list", "/cluster/member/list", false},
+    {"/v3/lease/timetolive", "/lease/timetolive", false},
     {"/v3/kv/range", "/kv/range", true},
     {"/v3/kv/txn", "/kv/txn", true},
     {"/v3/journal/log", "/journal/log", true},
@@ -64,8 +65,17 @@ static void on_abort(void *data)
 
 static void end_with_error(struct call *c, const struct v3_reply *reply)
 {
-    page_reply(c->from, reply->outcome == V3_REFUSED ? 400 : 503,
-        json_pack("{s:o, s:i}", "message", text_json(reply->error), "code", reply->grpc_code));
+    if (reply->outcome == V3_REFUSED) {
+        page_reply(c->from, 400,
+            json_pack("{s:o, s:i}", "message", text_json(reply->error), "code", reply->grpc_code));
+    } else {
+        /* reply->error has a line for each member, which is too long for a banner. */
+        _cleanup_free_ char *message =
+            xasprintf("No member serves decree page (%s); decree status has the details.",
+                reply->reason != nullptr ? reply->reason : reply->error);
+
+        page_refuse(c->from, 503, message);
+    }
     call_free(c);
 }
 
@@ -143,7 +153,7 @@ void page_call(struct v3_client *client, struct gateway_request *r)
     struct call *c;
 
     if (read == NULL || !json_is_object(body)) {
-        page_refuse(r, 403, "decree page only reads");
+        page_refuse(r, 403, "decree page only reads.");
         return;
     }
     c = xmalloc(sizeof(*c));

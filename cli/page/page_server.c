@@ -84,7 +84,7 @@ static void begin_session(struct page_server *s, struct gateway_request *r)
     json_auto_t *body = json_loadb((const char *)r->body.data, r->body.len, 0, NULL);
 
     if (s->has_session || !secret_matches(&s->token, v3_text(body, "password"))) {
-        page_refuse(r, 401, "this link works only once; run decree page again");
+        page_refuse(r, 401, "This link works only once. Run decree page again.");
         return;
     }
     s->has_session = true;
@@ -96,14 +96,14 @@ static void on_request(void *data, struct gateway_request *r)
     struct page_server *s = data;
 
     if (!is_for_loopback(r) || is_from_other_site(r)) {
-        page_refuse(r, 403, "another website may not use this page");
+        page_refuse(r, 403, "Another website may not use this page.");
     } else if (strcmp(r->target, "/") == 0) {
         send_page(r);
     } else if (strcmp(r->target, "/v3/auth/authenticate") == 0) {
         begin_session(s, r);
     } else if (!secret_matches(&s->session, gateway_request_header(r, "Authorization"))) {
         page_refuse(
-            r, 401, "this tab has no login, since a link works only once; run decree page again");
+            r, 401, "This tab has no login, since a link works only once. Run decree page again.");
     } else {
         page_call(s->client, r);
     }

@@ -231,8 +231,23 @@ static struct bytes head_of(struct bytes row)
     return bytes_make(row.data, bytes_find(row, BYTES_LITERAL("  "), start));
 }
 
-/* A key may have two blanks too, the row of a list stands for all keys below it, and a row may
- * quote another layer. */
+/* The row of a list stands for all keys below it, and a row may quote another layer. */
+static bool stands_for_mark(struct bytes key, struct bytes mark)
+{
+    const struct bytes setting = layered_key_parse(key).setting;
+    _cleanup_strbuf_ struct strbuf path = {};
+
+    if (key.len == 0 || mark.len == 0) {
+        return false;
+    }
+    strbuf_append_str(&path, mark.data[0] == '/' ? "" : "/");
+    strbuf_append_bytes(&path, mark);
+    return setting.len == 0 ||
+        scope_covers(setting, layered_key_parse(strbuf_bytes(&path)).setting);
+}
+
+/* The whole rest of the row counts too, since a key may have two blanks. The status page has the
+ * same rule, and tests/unit/cli/secret_masks.json tests both. */
 static bool is_about_secret(struct bytes row, struct bytes marks)
 {
     const size_t start = MIN(row.len, (size_t)ACTION_COLUMNS);
@@ -245,8 +260,7 @@ static bool is_about_secret(struct bytes row, struct bytes marks)
         return true;
     }
     while (marks.len > 0) {
-        if (scope_covers(layered_key_parse(bytes_skip(head_of(row), start)).setting,
-                layered_key_parse(bytes_cut(&marks, '\n')).setting)) {
+        if (stands_for_mark(bytes_skip(head_of(row), start), bytes_cut(&marks, '\n'))) {
             return true;
         }
     }

@@ -7,7 +7,7 @@ decree_library(page_html SOURCES page_html.c LIBS decree_base PRIVATE_LIBS decre
 # The status page is part of the program: a single file with its style and its scripts in this order,
 # and its bytes as a list of numbers.
 set(browser ${CMAKE_CURRENT_SOURCE_DIR}/browser)
-set(scripts text store differences editor changes keys applies summaries hosts readers groups rollouts reverts site host catalog jobs members main)
+set(scripts text store secrets differences editor changes keys applies summaries hosts readers puts groups rollouts reverts site host catalog jobs members main)
 list(TRANSFORM scripts REPLACE ".+" "${browser}/\\0.js")
 # The first script is the table of states: {"name": "HOST_COARSE and its traits", …}.
 set(states ${CMAKE_SOURCE_DIR}/fleet/service_state.h)

@@ -12,16 +12,23 @@ bool applies_page_is_permitted(struct exchange *ex)
         login_may_read(ex, BYTES_LITERAL(VERSIONS_LOG), BYTES_LITERAL(SITE_VERSIONS "log0")) == 0;
 }
 
+/* The list of versions reads the reports of only these entries, since a report may be large. */
+static bool had_trouble(enum version_outcome outcome)
+{
+    return outcome != VERSION_ARRIVED && outcome != VERSION_RESTARTED;
+}
+
 static json_t *entry_json(const struct site_timeline *t, const struct site_entry *e)
 {
     _cleanup_free_ char *record = version_record_format_public(&e->record);
     const struct site_entry *target = e == t->live ? site_timeline_way_back(t) : NULL;
 
-    return json_pack("{s:o?, s:I, s:I, s:s, s:b, s:b, s:b, s:b, s:I}", "record",
+    return json_pack("{s:o?, s:I, s:I, s:s, s:b, s:b, s:b, s:b, s:I, s:b}", "record",
         json_loads(record, 0, NULL), "number", (json_int_t)site_entry_number(e), "revision",
         (json_int_t)e->revision, "fate", site_entry_fate(t, e), "hides_number",
         site_entry_hides_number(t, e), "live", e == t->live, "running", e == t->running, "failed",
-        e == t->failed, "way_back", (json_int_t)(target != NULL ? target->record.number : 0));
+        e == t->failed, "way_back", (json_int_t)(target != NULL ? target->record.number : 0),
+        "had_trouble", had_trouble(e->record.outcome));
 }
 
 void applies_page_send(struct exchange *ex, const struct txn_reply *reply)

@@ -113,7 +113,7 @@ class Page(unittest.TestCase):
         browser.type(CONTROL + "a" + RELEASE + "bad" + CONTROL + ENTER)
         browser.sees("web1 refused")
         lab.root("put", "/web/a", "one")
-        browser.sees("2 of 2 hosts that read it are up to date")
+        browser.sees("1 of 1 host that reads it is up to date")
 
     def test_g_a_user_without_the_role_learns_its_name(self):
         log_in("eve", "site")

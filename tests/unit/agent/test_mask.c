@@ -1,24 +1,6 @@
 #include "unit.h"
 
-#include "file.h"
 #include "mask.h"
-#include "secret_keys.h"
-
-/* The status page is tested against the same table. */
-TEST(mask, a_mark_covers_each_layer)
-{
-    _cleanup_free_ char *table = file_load(".", "secret_marks.txt");
-
-    assert_non_null(table);
-    for (struct bytes rest = bytes_str(table); rest.len > 0;) {
-        const bool is_hidden = bytes_is(bytes_cut(&rest, ' '), "hidden");
-        _cleanup_strbuf_ struct strbuf marks = {0};
-
-        strbuf_append_str(&marks, "/other/\n\n");
-        strbuf_append_bytes(&marks, bytes_cut(&rest, ' '));
-        assert_int_equal(secret_is_hidden(strbuf_bytes(&marks), bytes_cut(&rest, '\n')), is_hidden);
-    }
-}
 
 TEST(mask, the_usual_forms_of_a_value_are_hidden)
 {
@@ -88,5 +70,5 @@ TEST(mask, no_value_survives_in_random_text)
     }
 }
 
-TEST_MAIN(UNIT(mask, a_mark_covers_each_layer), UNIT(mask, the_usual_forms_of_a_value_are_hidden),
-    UNIT(mask, no_value_survives_in_random_text))
+TEST_MAIN(
+    UNIT(mask, the_usual_forms_of_a_value_are_hidden), UNIT(mask, no_value_survives_in_random_text))

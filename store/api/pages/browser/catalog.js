@@ -46,7 +46,7 @@ function catalogView({prefix = ""}) {
   const form = prefixForm("catalog", prefix);
   set(form.firstChild, {placeholder: "Services that begin with…", ariaLabel: "Prefix of services"});
   return [h("div.stack", h("h1", "Catalog"), form), new Panel(below(CATALOG), async () => {
-    const {instances, more} = await readInstances(prefix.toLowerCase());
+    const {instances, more} = await readInstances(prefix.trim().toLowerCase());
     const services = [...new Set(instances.map(x => x.service))];
     return [more && h("p.note.warn", `These are the first ${count(INSTANCES_MAX, "instance")}. Search for a service.`),
       services.map(s => catalogCard(s, instances.filter(x => x.service === s), services.length > 1 ? ROWS : INSTANCES_MAX)),

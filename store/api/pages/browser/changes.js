@@ -1,12 +1,14 @@
 // ---- changes ----
 
-// Returns the newest `wanted` records. The journal searches in pieces, which may be empty.
-async function readJournal(range, wanted) {
+// Returns the newest `wanted` records, and ends its search at the revision `after`. The journal searches in pieces,
+// which may be empty.
+async function readJournal(range, wanted, after = -1) {
   const all = [];
   for (const part of readableParts(range)) {
     let cursor, left = wanted, order = Number.MAX_SAFE_INTEGER, hidden = 0;
     do {
-      const reply = await call("v3/journal/log", {...packRange(part), limit: hidden ? Math.max(left, ROWS) : left, cursor});
+      const limit = after >= 0 ? ROWS : hidden ? Math.max(left, ROWS) : left;
+      const reply = await call("v3/journal/log", {...packRange(part), limit, cursor});
       for (const record of reply.records ?? []) {
         order = Number(record.revision ?? order); // a gap stays behind its neighbour
         if (isHidden(unpack(record.key), range.from)) {
@@ -17,7 +19,7 @@ async function readJournal(range, wanted) {
         }
       }
       cursor = reply.cursor;
-    } while (cursor && left > 0 && hidden < CHANGES_MAX);
+    } while (cursor && left > 0 && order > after && hidden < CHANGES_MAX);
   }
   const repeatsGap = (r, i) => r.action === "gap" && r.detail === all[i - 1]?.detail; // of another part
   return all.sort((a, b) => b.order - a.order).filter((r, i) => !repeatsGap(r, i)).slice(0, wanted);
@@ -39,6 +41,13 @@ async function completeValue(key, value, atRevision) {
     "Take it from a backup.");
 }
 
+function changeNote(record) {
+  const verb = record.value ? (record.old_value ? "changed" : "created")
+    : record.action === "delete" ? "deleted" : "ended with its lease";
+  return h("small.when", verb, record.user && [" by ", h("b", clip(unpack(record.user)))],
+    record.time_ms && ` · ${time(Number(record.time_ms))}`, ` · revision ${record.revision}`);
+}
+
 // opened: the complete differences which the user has asked for. They outlast a refresh.
 function changeRow(record, opened) {
   if (record.action === "gap") return h("p.quiet", `Changes may be missing here: ${clip(unpack(record.detail))}.`);
@@ -46,8 +55,6 @@ function changeRow(record, opened) {
   const isKeyCut = Boolean(record.key_size);
   const isMasked = isSecret(key) || unpack(record.detail) === "secret" || record.has_private_key ||
     hasPrivateKey(startOf(record.value)) || hasPrivateKey(startOf(record.old_value));
-  const verb = record.value ? (record.old_value ? "changed" : "created")
-    : record.action === "delete" ? "deleted" : "ended with its lease";
   const before = () => completeValue(key, record.old_value, at - 1);
   const problem = set(h("p.note.bad"), {role: "alert"});
   const action = (label, run) => set(
@@ -67,8 +74,7 @@ function changeRow(record, opened) {
   return h("article.stack",
     h("div.bar",
       h("code", isKeyCut ? keyText(key) : link(keyText(key), address("keys", {key}))),
-      h("small.when", verb, record.user && [" by ", h("b", clip(unpack(record.user)))],
-        record.time_ms && ` · ${time(Number(record.time_ms))}`, ` · revision ${at}`),
+      changeNote(record),
       !isKeyCut && !isMasked && mayEdit(key) && h("span.end", action("Revert", revert))),
     body, problem);
 }
@@ -97,6 +103,13 @@ function prefixForm(view, prefix, ...more) {
   }});
 }
 
+// An empty list must not pass for an empty store.
+function valuesNote(prefix) {
+  const mayReadSome = readableParts(below(prefix)).some(part => prefix || !part.from.startsWith(OWN_KEYS));
+  return mayReadSome ? "" : card([h("p", prefix ? "You may read no key that begins so." : "You may read no values."), keysRemedy()]);
+}
+
 function changesView({prefix = ""}) {
-  return [h("div.stack", h("h1", "Changes"), prefixForm("changes", prefix)), changesPanel("", below(prefix), ROWS)];
+  return [h("div.stack", h("h1", "Changes"), prefixForm("changes", prefix)), valuesNote(prefix),
+    changesPanel("", below(prefix), ROWS)];
 }

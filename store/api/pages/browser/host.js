@@ -16,7 +16,9 @@ function hostFacts(host, site) {
 
 function serviceRow(s) {
   const files = clip(s.dests.join(", ")) + (s.unlistedDests ? ` and ${number(s.unlistedDests)} more` : "");
-  return h("div.host", h("b", s.name), h(`span.state.${TONES[s.state]}`, s.state), h("div.stack",
+  const state = s.host.state === "silent" ? h("span.state.quiet", `was ${s.state}`) : h(`span.state.${TONES[s.state]}`, s.state);
+  return h("div.host", h("b", s.name), state, h("div.stack",
+    putLines(s.puts ?? []),
     s.error && h(`pre.note.scroll.${TONES[s.state]}`, `${s.condition}: ${s.error}`),
     facts([["From", s.from ? `the group ${keyText(s.from)}` : "a local file"], ["Files", files && h("code", files)],
       ["In this state since", s.since && time(s.since)], ["Changed", s.changed && time(s.changed)],
@@ -27,8 +29,9 @@ async function hostContent(name) {
   const [kv, site] = await Promise.all([readKey(HOSTS + name), readSiteWithGroups()]);
   if (!kv) return [h("h1", keyText(name)), card([], "No host has reported under this name.")];
   const [host] = await judgeHosts([kv], await readSigns([kv]), true);
+  await Promise.all([readPuts([], [host], site), readSilences([host])]);
   return [h("div.bar", h("h1", keyText(name)), h(`span.state.${TONES[host.state]}`, host.state)),
-    host.state === "silent" && h("p.note.warn", "No agent reports from this host. This is its last report."),
+    host.state === "silent" && h("p.note.warn", silenceText(host), " This is its last report."),
     host.pause && h("p.note.warn", host.pause),
     host.state !== "silent" && host.absence && h("p.note.warn", host.absence),
     ...signingNotes(host, site),

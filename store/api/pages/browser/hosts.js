@@ -21,7 +21,7 @@ function parseServices(record, hasDetails) {
     if (!host.host) throw new TypeError();
     return services.map(s => ({name: clip(textOf(s.service)), condition: conditionOf(s),
       error: bothEnds(textOf(s.error)), since: integerOf(s.since_ms), isRedefined: s.redefined === true,
-      rendered: integerOf(s.rendered_revision), known: integerOf(s.revision), group: textOf(s.group),
+      live: textsOf(s.live), rendered: integerOf(s.rendered_revision), known: integerOf(s.revision), group: textOf(s.group),
       counts: s.key_counts && new Map(Object.entries(s.key_counts).map(([key, n]) => [textOf(key), integerOf(n)])),
       scopes: textsOf(s.keys), unshared: [...textsOf(s.own), ...textsOf(s.live)], from: textOf(s.from),
       ignored: textsOf(s.ignored), ...hasDetails && detailsOf(s)}));
@@ -68,7 +68,8 @@ const mayReadHosts = () => may("read", below(HOSTS)) && may("read", below(ALIVE)
 function holdText(verb, hold) {
   if (hold?.active !== true) return "";
   const until = integerOf(hold.until_ms) ? ` until ${time(integerOf(hold.until_ms))}` : "";
-  return `${verb} by ${clip(textOf(hold.by))} since ${time(integerOf(hold.since_ms))}${until}: ${clip(textOf(hold.reason))}`;
+  const person = personOf(clip(textOf(hold.user)), clip(textOf(hold.by)));
+  return `${verb} by ${person} since ${time(integerOf(hold.since_ms))}${until}: ${clip(textOf(hold.reason))}`;
 }
 
 // See fleet/host_absence.h. Empty unless the host is out of its balancers, or waits to leave them.
@@ -84,9 +85,9 @@ function hasNewestFiles(s) {
 }
 
 // Up to its "revision", a host has all changes of the site.
-function hostOf({key, value}, hasDetails) {
+function hostOf({key, value, mod_revision}, hasDetails) {
   const head = recordOf(value.split("\n", 1)[0]), services = parseServices(value, hasDetails);
-  return {name: key.slice(HOSTS.length), services, takesSite: head.takes_site === true, groups: textsOf(head.groups),
+  return {name: key.slice(HOSTS.length), reportedAt: mod_revision, services, takesSite: head.takes_site === true, groups: textsOf(head.groups),
     revision: integerOf(head.site_revision), pin: clip(textOf(head.pin)), hasUnpinnedGroups: head.unpinned_groups === true,
     pause: holdText("Paused", head.pause), absence: absenceText(head.drain),
     ...hasDetails && {release: clip(textOf(head.version)), address: clip(textOf(head.address)), labels: clip(textOf(head.labels))}};
@@ -136,6 +137,24 @@ async function readHosts() {
   return STATES.flatMap(state => hosts.filter(host => host.state === state));
 }
 
+// Maps "REVISION NAME" of a silent host's record to the end of its sign of life, since a search in the journal is slow.
+const silences = new Map();
+
+// Gives the first silent hosts their silentSince. It is 0 if the journal does not know the time.
+async function readSilences(hosts) {
+  await Promise.all(hosts.filter(host => host.state === "silent").slice(0, ROWS).map(async host => {
+    const id = `${host.reportedAt} ${host.name}`;
+    if (!silences.has(id)) {
+      const [last] = await readJournal(only(ALIVE + host.name), 1).catch(() => []); // the hosts matter more than this time
+      silences.set(id, ["delete", "expire"].includes(last?.action) ? Number(last.time_ms ?? 0) : 0);
+    }
+    host.silentSince = silences.get(id);
+  }));
+}
+
+const silenceText = ({silentSince}) => silentSince ? `No agent has reported from this host since ${time(silentSince)}.`
+  : "No agent reports from this host.";
+
 function versionNote(site, host) {
   if (site.testers.has(host.name)) return `testing version ${site.running.number}`;
   const version = versionOfHost(site, host);
@@ -148,22 +167,24 @@ function hostRow(host, site) {
   const fine = services.filter(s => s.state === "ok");
   const reason = s => s.condition === "ok" ? h("p", `${s.name} has not applied the newest change`) : [
     h("p", `${s.name}: ${s.condition} `, s.since && h("small", `since ${time(s.since)}`)),
+    putLines(s.puts ?? []),
     s.error && h(`pre.note.scroll.${TONES[s.state]}`, s.error)];
   return h("div.host", h("div", h("b", hostLink(name)), version && [" ", h("small", version)]), h(`span.state.${TONES[state]}`, state), h("div.stack",
-    state === "silent" && h("p", "No agent reports from this host. Its last report:"),
+    state === "silent" && h("p", silenceText(host), " Its last report:"),
     pause && h("p", pause),
     state !== "silent" && host.absence && h("p.note.warn", host.absence),
     signingNotes(host, site),
     wrong.slice(0, ROWS).map(reason),
     wrong.length > ROWS && h("p", `and ${number(wrong.length - ROWS)} more`),
     fine.length && h("p.quiet", fine.length > 5 ? count(fine.length, "service") : fine.map(s => s.name).join(", "),
-      ": up to date"),
+      state === "silent" ? ": up to date then" : ": up to date"),
     fine.filter(s => s.error).slice(0, ROWS).map(s => h("pre.note.scroll.warn", `${s.name}: ${s.error}`)),
     !services.length && h("p.quiet", "no services")));
 }
 
 // It begins with so many rows, or with all troubled hosts. It lists only the hosts with the word in their names.
-function hostsPanel(rowsMin, word = "") {
+// onRead(hosts, site) follows each read.
+function hostsPanel(rowsMin, word = "", onRead = () => {}) {
   if (!mayReadHosts()) return notAllowed("Hosts", "the reports of hosts");
   let hosts, rollouts, site, chosen = "all", wanted = rowsMin;
   const shown = () => Math.max(wanted, Math.min(ROWS, hosts.length - inState("ok").length));
@@ -176,6 +197,7 @@ function hostsPanel(rowsMin, word = "") {
     button(`${state} ${number(inState(state).length)}`, () => choose(state, ROWS)),
     {value: state, ariaPressed: String(state === chosen)});
   const content = () => [
+    hiddenRolloutsNote(hosts),
     rollouts.length && h("div.bar", h("h2", "Rollouts")),
     rollouts.length && card(rollouts.slice(0, ROWS).map(rolloutRow)),
     h("div.bar", h("h2", "Hosts"), hosts.length && h("div.bar.end", ["all", ...STATES].map(filter))),
@@ -184,7 +206,9 @@ function hostsPanel(rowsMin, word = "") {
   const panel = new Panel(below(""), async () => { // any change may leave a host behind
     [hosts, site] = await Promise.all([readHosts(), readSiteWithGroups()]);
     rollouts = await readRollouts(hosts);
-    hosts = hosts.filter(host => host.name.includes(word));
+    hosts = hosts.filter(host => hasWord(host.name, word));
+    await Promise.all([readPuts(rollouts, hosts, site), readSilences(hosts)]);
+    onRead(hosts, site);
     return content();
   });
   return panel.element;

@@ -57,7 +57,6 @@ function jobRow({name, run, host = textOf(run?.host), state, code, missed, next}
 // Shows nothing in a cluster without jobs.
 function jobsPanel() {
   if (!may("read", below(JOBS))) return "";
-  let timer;
   return new Panel(below(JOBS), async panel => {
     const {kvs, more} = await read(below(JOBS), {limit: JOB_KEYS_MAX});
     const tokens = new Set(kvs.map(kv => Number(kv.create_revision)));
@@ -70,8 +69,7 @@ function jobsPanel() {
       if (schedule.mode !== "active" && ofHosts.some(job => job.name === name)) return {};
       return {name, run, ...jobStatus(schedule, run, tokens.has(run?.token), Date.now())};
     }).concat(ofHosts).filter(job => JOB_STATES.includes(job.state));
-    clearTimeout(timer);
-    timer = setTimeout(() => jobs.length && !document.hidden && panels.includes(panel) && panel.refresh(), JOBS_PAUSE_MS);
+    if (jobs.length) panel.dueMs = Date.now() + JOBS_PAUSE_MS;
     return jobs.length > 0 && [h("h2", "Jobs"), more && h("p.note.warn", "The list is incomplete. For all jobs and hosts, run decree jobs."),
       card(firstOf(JOB_STATES.flatMap(state => jobs.filter(job => job.state === state)), ROWS, jobRow))];
   }).element;

@@ -22,23 +22,37 @@ async function listKeys(prefix, start) {
   return entries;
 }
 
-// Up to SEARCHED_KEYS_MAX of the keys that the user may read below the prefix.
-async function* keysBelow(prefix) {
+// Up to SEARCHED_KEYS_MAX of the keys that the user may read below the prefix, from `start` on.
+async function* keysBelow(prefix, start = "") {
+  const range = below(prefix);
   let n = 0;
-  for (const part of readableParts(below(prefix))) {
+  for (const part of readableParts({...range, from: start > range.from ? start : range.from})) {
     for await (const page of pagesOf(part, {keys_only: true})) {
-      yield* page;
-      if ((n += page.length) >= SEARCHED_KEYS_MAX) return;
+      for (const kv of page) {
+        yield kv;
+        if (++n === SEARCHED_KEYS_MAX) return;
+      }
     }
   }
 }
 
-async function searchKeys(word) {
-  const entries = [];
-  for await (const kv of keysBelow("/")) {
-    if (kv.key.includes(word) && !isHidden(kv.key, "") && entries.push(kv) === ROWS) break;
+// Returns up to ROWS keys with the word. If the search has ended early, it goes on at the key `next`.
+async function searchKeys(word, start) {
+  const found = [];
+  let n = 0;
+  for await (const {key} of keysBelow("/", start)) {
+    const isHit = hasWord(key, word) && !isHidden(key, "");
+    if (++n === SEARCHED_KEYS_MAX || isHit && found.length === ROWS) return {found, next: key};
+    if (isHit) found.push(key);
   }
-  return entries;
+  return {found};
+}
+
+function searchResult(word, start, {found, next}) {
+  return [h("small", "Keys with this word", next && ". The search has not reached the last key."),
+    card(found.map(key => h("div", h("code", link(keyText(key), address("keys", {key}))))), "None up to here."),
+    h("p.bar", start && link("First page", address("keys", {prefix: word})),
+      next && h("span.end", link("Search on", address("keys", {prefix: word, from: next}))))];
 }
 
 async function countKeys(prefix) {
@@ -61,16 +75,17 @@ function pathHeading(path) {
   }));
 }
 
-function listView({prefix = "", start = ""}) {
+// The list begins at the key `start`. If no key begins with the prefix, a search for this word begins at the key `from`.
+function listView({prefix = "", start = "", from = ""}) {
   const name = key => keyText(key.slice(prefix.lastIndexOf("/") + 1) || key);
   const row = ({key, directory, mod_revision}) => h("div.bar", directory
     ? h("code", h("b", link(name(directory), address("keys", {prefix: directory}))))
     : [h("code", link(name(key), address("keys", {key}))), h("small.end", `revision ${mod_revision}`)]);
   const list = new Panel(below(prefix), async () => {
     const entries = await listKeys(prefix, start);
-    const found = entries.length || prefix.startsWith("/") ? [] : await searchKeys(prefix);
-    if (found.length) return [h("small", "Keys with this word"), card(found.map(({key}) => h("code", link(keyText(key), address("keys", {key})))))];
-    return [h("small", count(await countKeys(prefix), "key"), !may("read", below(prefix)) && " that you may read"),
+    const search = entries.length || !prefix ? {found: []} : await searchKeys(prefix, from);
+    if (search.found.length || search.next || from) return searchResult(prefix, from, search);
+    return [valuesNote(prefix), h("small", count(await countKeys(prefix), "key"), !may("read", below(prefix)) && " that you may read"),
       card(entries.slice(0, ROWS).map(row), "Nothing here."),
       h("p.bar", start && link("First page", address("keys", {prefix})),
         !prefix && may("read", below(OWN_KEYS)) && h("small", link("Decree's own keys", address("keys", {prefix: OWN_KEYS}))),
@@ -88,7 +103,7 @@ function download({key, value}) {
 }
 
 function keyView({key}) {
-  if (!may("read", only(key))) return [pathHeading(key), card([], "You may not read this key.")];
+  if (!may("read", only(key))) return [pathHeading(key), card([h("p", "You may not read this key."), keysRemedy()])];
   const value = new Panel(only(key), async () => {
     const base = await readKey(key);
     if (!base) return card([], "This key does not exist.");

@@ -1,7 +1,21 @@
 // ---- views ----
 
 const OVERVIEW_HOSTS = 6;
-const overviewView = () => [summaryPanel(), hostsPanel(OVERVIEW_HOSTS), jobsPanel(), membersSection];
+
+// A failed apply is over. So if a host has got into trouble since, the hosts come first.
+function hostsLead(hosts, {running, failed}) {
+  if (running || !failed) return false;
+  return hosts.some(host => host.state !== "silent" && host.services.some(s => TONES[s.state] === "bad" && s.since > failed.timeMs));
+}
+
+function overviewView() {
+  const summary = summaryPanel();
+  const hostsSection = hostsPanel(OVERVIEW_HOSTS, "", (hosts, site) => {
+    const [first, second] = hostsLead(hosts, site) ? [hostsSection, summary] : [summary, hostsSection];
+    if (first.nextSibling !== second) first.after(second);
+  });
+  return [summary, hostsSection, jobsPanel(), membersSection];
+}
 
 // By the name behind #: [its tab, the function that makes it].
 const VIEWS = {overview: ["overview", overviewView], site: ["site", siteView], version: ["site", versionView],
@@ -36,13 +50,14 @@ document.onkeydown = event => {
 
 // ---- the pulse, and the login ----
 
-let failure = ""; // why the last pulse has failed
-let identity;     // the user and the rights for which the view was made
+let failure = null; // the error of the last pulse
+let identity;       // the user and the rights for which the view was made
 
 // Returns [tone, text, explanation]: how far the user can trust the page.
 function linkState() {
   if (failure) {
-    return ["bad", "offline", `${failure} ${cluster ? `You see the state of ${time(cluster.at)}. ` : ""}Trying again.`];
+    const sentences = [failure.message, cluster && `You see the state of ${time(cluster.at)}.`, !failure.isFinal && "Trying again."];
+    return ["bad", failure.isFinal ? "no login" : "offline", sentences.filter(Boolean).join(" ")];
   }
   if (!cluster) return ["", "", ""];
   if (!cluster.status.leader) {
@@ -105,21 +120,28 @@ async function readCluster(overview) {
   return {overview, status, members, at: Date.now()};
 }
 
+// Another tab may send its login while the request is under way. The reply to the old login then says nothing.
+async function readOverview() {
+  const token = sessionStorage.token, reply = call("overview", undefined, PULSE_TIMEOUT_MS);
+  await Promise.allSettled([reply]);
+  return token === sessionStorage.token ? reply : readOverview();
+}
+
 // A watch says nothing about members, and a dead connection is as quiet as an idle store.
 async function pulse() {
   try {
-    const overview = await call("overview", undefined, PULSE_TIMEOUT_MS);
+    const overview = await readOverview();
     cluster = overview.needs_login ? null : await readCluster(overview);
-    failure = "";
+    failure = null;
     adopt(overview);
     if (cluster) {
       drawMembers();
       drawName().catch(() => {}); // the next pulse tries again
       if (!socket && !overview.read_only) connect();
-      panels.filter(panel => panel.state === "failed" || !isLive()).forEach(panel => panel.refresh());
+      panels.filter(panel => panel.state === "failed" || panel.dueMs <= Date.now() || !isLive()).forEach(panel => panel.refresh());
     }
   } catch (error) {
-    failure = error.message;
+    failure = error;
     disconnect();
   }
   drawLink();

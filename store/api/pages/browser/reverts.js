@@ -5,8 +5,6 @@
 const SITE_HEAD = VERSIONS + "head";
 const REVERT_KEYS_MAX = 5000; // in a scope: the page reads them twice, with their values
 
-const belowScope = scope => below(scope.endsWith("/") ? scope : scope + "/");
-const covers = (scope, key) => key === scope || key.startsWith(belowScope(scope).from);
 const isValue = key => key.startsWith("/") && !/^\/\.(notice$|site\/)/.test(settingOf(key));
 const readIfAllowed = (key, options) => may("read", only(key)) ? readKey(key, options) : undefined;
 

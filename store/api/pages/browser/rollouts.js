@@ -2,23 +2,27 @@
 
 const ROLLOUTS = "_decree/rollouts", TURNS = "_decree/turns";
 
+const mayReadRollouts = () => may("read", below(ROLLOUTS + "/"));
+
 function parseRollout(kv) {
   const r = recordOf(kv.value);
   const [service, state, host, reason] = [r.service, r.state, r.host, r.reason].map(field => clip(textOf(field)));
-  return {kv, group: kv.key.slice(ROLLOUTS.length), service, state, host, reason,
-    revision: integerOf(r.change?.[0]), base: integerOf(r.base?.[0])};
+  const [knownUpTo, newestKey, base] = [r.change?.[0], r.change?.[1], r.base?.[0]].map(integerOf);
+  // A host may know later revisions than its newest key's. Only a deletion leaves no revision of its own.
+  return {kv, group: kv.key.slice(ROLLOUTS.length), service, state, host, reason, knownUpTo, base,
+    revision: newestKey > base ? newestKey : knownUpTo, keys: clip(textOf((r.hold ?? r.trial)?.names))};
 }
 
 // The rollouts under way. Each has "parts": its service on each of its hosts.
 async function readRollouts(hosts) {
-  if (!may("read", below(ROLLOUTS + "/"))) return [];
+  if (!mayReadRollouts()) return [];
   const services = hosts.flatMap(host => host.services);
   const records = (await read(below(ROLLOUTS + "/"), {limit: SCOPES_MAX})).kvs.map(parseRollout);
   const byGroup = new Map(records.map(r => [r.group, r]));
   for (const s of services) { // a shrunk change has no record
     if (s.condition === "shrunk" && s.host.state !== "silent" && s.group.startsWith("/")) {
       byGroup.set(s.group, {isShrunk: true, group: s.group, service: s.name, state: "held",
-        host: keyText(s.host.name), reason: s.error, revision: s.known, base: s.rendered});
+        host: keyText(s.host.name), reason: s.error, revision: s.known, knownUpTo: s.known, base: s.rendered});
     }
   }
   return [...byGroup.values()].flatMap(r => {
@@ -91,21 +95,30 @@ $("question-cancel").onclick = () => $("question").close();
 
 // ---- showing ----
 
+// The role _read sees that hosts wait or refuse, but not the rollout behind it.
+function hiddenRolloutsNote(hosts) {
+  const isAffected = s => s.state === "refused" || ["queued", "held"].includes(s.condition);
+  if (mayReadRollouts() || !hosts.some(host => host.state !== "silent" && host.services.some(isAffected))) return "";
+  return h("p.note", "Hosts wait for a change, or refuse it. You may not read the rollouts of puts: that needs a role that reads ",
+    h("code", ROLLOUTS + "/"), ". Root sees their keys with ", h("code", "decree rollout"), ".");
+}
+
 function partChip({host, state, condition}) {
   if (host.state === "silent") return chip(host.name, "warn", "silent");
   return chip(host.name, TONES[state], state === "ok" ? "done" : condition === "ok" ? "behind" : condition);
 }
 
 function rolloutRow(r) {
-  const {service, state, host, reason, behind, revision, parts} = r;
+  const {service, state, host, reason, behind, parts, puts} = r, revision = puts[0]?.order ?? r.revision;
   // The title holds the record's revision, since draw() keeps equal buttons with their old record.
-  const action = (verb, prepare) => set(button(verb, () => ask(`${verb} the rollout of ${service}?`, verb, () => prepare(r))),
+  const action = (verb, prepare) => set(button(verb, () => ask(`${verb} the rollout of ${service}?`, verb, () => prepare({...r, revision}))),
     {value: verb + r.group, title: `${keyText(r.group)}, as of revision ${r.kv?.mod_revision ?? revision}`});
   const maySteer = mayEdit(ROLLOUTS + r.group) && may("write", below(`${TURNS}${r.group}/`));
   const mayRevert = parts.some(s => s.scopes.some(scope => may("write", belowScope(scope))) ||
     s.from && may("write", only(SITE_HEAD)));
   return h("div.host.rollout", h("b", service), h(`span.state.${state === "held" ? "bad" : "warn"}`, state), h("div.stack",
     h("p", `Revision ${revision}, ${reason ? "refused by" : "first on"} ${host}. Waiting: ${count(behind, "host")}.`),
+    puts.length ? putLines(puts) : r.keys && h("code", r.keys),
     parts.length && h("div.bar", firstOf(parts, CHIPS_MAX, partChip)),
     reason && h("pre.note.scroll.bad", reason),
     (maySteer || mayRevert) && h("div.bar",

@@ -7,7 +7,6 @@ const RESULT_TONES = {live: "good", "rolled back": "warn", arrived: "good", pass
 const ABSENCES = ["held", "broken", "silent", "paused"]; // the worst first
 const STEP_NAMES = {plan: "Plan", canary: "Canaries", wave: "Wave", witness: "Witnesses", write: "After the write"};
 const SUMMARY_CHIPS_MAX = 12;
-const ACTION_COLUMNS = 9; // before the key in a line of cli/versions/site_diff.h
 
 const toneOf = word => Object.hasOwn(RESULT_TONES, word) ? RESULT_TONES[word] : "quiet";
 const wordOf = result => result === "back" ? "rolled back" : result === "arrived" ? "passed" : result; // as report_result_word
@@ -17,7 +16,7 @@ const titleOf = entry => entry.restarted ? `Restart of ${entry.restarted}`
 const entryLink = entry => link(titleOf(entry), address("version", {id: entry.id}));
 
 const originOf = ({user, author, signer, timeMs, commit, isUncommitted}) => h("small",
-  [user ? `${user} (${author})` : author, signer && `signed by ${signer}`, timeMs && time(timeMs),
+  [personOf(user, author), signer && `signed by ${signer}`, timeMs && time(timeMs),
     commit && `commit ${commit.slice(0, 8)}${isUncommitted ? " with changes" : ""}`]
     .filter(Boolean).join(" · "));
 
@@ -27,10 +26,13 @@ function hostsWith(rows, result) {
   return total > 0 && [names, total > names.length && ` and ${number(total - names.length)} more`];
 }
 
+const reasonOf = row => [`: ${row.reason}`, row.furtherLines && h("code.lines.scroll", row.furtherLines)];
+
 // Absent hosts may have caught up since, so they are history, and no warning.
-function troubleOf({report: {rows, error}}) {
+function troubleOf({report: {rows, error}, stoppedBy, stoppedMs}) {
   const failure = rows.find(row => row.result === "failed");
-  if (failure) return h("p.note.bad", "Failed on ", hostsWith(rows, "failed"), failure.reason && `: ${failure.reason}`);
+  if (failure) return h("p.note.bad", "Failed on ", hostsWith(rows, "failed"), failure.reason && reasonOf(failure));
+  if (stoppedBy) return h("p.note.warn", `Stopped by a rollback of ${stoppedBy} at ${time(stoppedMs)}`);
   if (error) return h("p.note.bad", error);
   const absences = ABSENCES.filter(result => hostsWith(rows, result));
   return absences.length > 0 && h("small", "During the apply, ",
@@ -47,7 +49,7 @@ function stepRow(rows, chipsMax) {
   };
   return h("div.step", h("div", step === "wave" && !wave ? "Other hosts" : name, wave && ` ${wave}`, zone && h("small", ` ${zone}`)),
     h("div.stack", h("div.bar", rows.map(chipsOf)), rows.filter(row => row.reason).slice(0, ROWS).map(row =>
-      h(`p.note.${toneOf(row.result)}`, keyText(row.hosts[0] ?? ""), row.count > 1 && " and others", `: ${row.reason}`))));
+      h(`p.note.${toneOf(row.result)}`, keyText(row.hosts[0] ?? ""), row.count > 1 && " and others", reasonOf(row)))));
 }
 
 // A row for the canaries, and for each wave.
@@ -60,23 +62,45 @@ function stepRows(reportRows, chipsMax) {
   return firstOf([...steps.values()], ROWS, rows => stepRow(rows, chipsMax));
 }
 
-const progressOf = ({report, restarted}) => h("p",
-  report.phase && [`Now: ${report.phase}`, report.bakeEndsMs && `, until ${time(report.bakeEndsMs)}`, ". "],
-  !restarted && "It is written only if its hosts pass.");
+function progressOf({report, restarted, silentPlanS}) {
+  if (silentPlanS > 0) {
+    return h("p.note.warn", "Its command is silent: it was killed, or has lost the store. Unless the command returns, ",
+      restarted ? `the restart ends in ${silentPlanS} s.`
+        : [`the hosts roll back in ${silentPlanS} s. To end that wait: `, h("code", "decree rollback")]);
+  }
+  return h("p", report.phase && [`Now: ${report.phase}`, report.bakeEndsMs && `, until ${time(report.bakeEndsMs)}`, ". "],
+    !restarted && "It is written only if its hosts pass.");
+}
+
+// No key changes when a command dies, so the panel asks again while an apply runs.
+async function readSiteFor(panel) {
+  const site = await readSite();
+  if (site.running) {
+    site.running.silentPlanS = await readSilentPlan();
+    panel.dueMs = Date.now() + PULSE_MS;
+  }
+  return site;
+}
+
+// After a failed restart, the operator must know which hosts run the new program.
+const restartedHostsOf = ({restarted, outcome, report: {rows}}) => restarted && outcome !== "restarted" && rows.length > 0 &&
+  h("p", hostsWith(rows, "restarted") ? ["Restarted without a failure: ", hostsWith(rows, "restarted")] : "No host has restarted without a failure.");
 
 function entryRow(entry, site, ...more) {
   const note = entry === site.live ? entry.outcome !== "live" && "live" : entry.number && !entry.isWritten && "not written";
-  return h("div.host.version", h("div", h("b", entryLink(entry)), note && [" ", h("small", note)]), stateOf(entry.outcome),
+  const isSilent = entry.silentPlanS > 0;
+  return h("div.host.version", h("div", h("b", entryLink(entry)), note && [" ", h("small", note)]), stateOf(isSilent ? "silent" : entry.outcome),
     h("div.stack", entry.message && h("p", entry.message), originOf(entry),
-      entry === site.running ? progressOf(entry) : troubleOf(entry), more));
+      entry === site.running ? progressOf(entry) : [troubleOf(entry), restartedHostsOf(entry)], more));
 }
 
 // Shows nothing in a cluster without a site.
-const summaryPanel = () => !mayReadSite() ? notAllowed("Site", "the versions of the site") : new Panel(below("_decree/"), async () => {
-  const site = await readSite(), {live, running, failed} = site, newest = running || failed;
+const summaryPanel = () => !mayReadSite() ? notAllowed("Site", "the versions of the site") : new Panel(below("_decree/"), async panel => {
+  const site = await readSiteFor(panel), {live, running, failed} = site, newest = running || failed;
   const waves = running ? running.report.rows.filter(row => row.step !== "plan") : [];
   const freeze = site.live && recordOf((await readKey(SITE + "freeze"))?.value);
-  const isOver = integerOf(freeze?.until_ms) > 0 && freeze.until_ms <= Date.now();
+  const thawsMs = integerOf(freeze?.until_ms) || Infinity, isOver = thawsMs <= Date.now();
+  if (!isOver) panel.dueMs = Math.min(panel.dueMs, thawsMs);
   return site.entries.length > 0 && [h("div.bar", h("h2", "Site"), h("span.end", link("All versions", "#site"))),
     !isOver && h("p.note.warn", holdText("Frozen", freeze)),
     live && card([entryRow(live, site)]),
@@ -86,9 +110,9 @@ const summaryPanel = () => !mayReadSite() ? notAllowed("Site", "the versions of 
 function siteView() {
   if (!mayReadSite()) return [notAllowed("Site", "the versions of the site")];
   const changesOf = ({changes}) => changes.length && h("pre.quiet.scroll", changes.slice(0, ROWS).map(line => clip(line)).join("\n"));
-  return [h("h1", "Site"), new Panel(below("_decree/"), async () => {
-    const site = await readSite();
-    await Promise.all(site.entries.filter(entry => entry.outcome === "failed").map(readReport));
+  return [h("h1", "Site"), new Panel(below("_decree/"), async panel => {
+    const site = await readSiteFor(panel);
+    await Promise.all(site.entries.filter(entry => entry.hadTrouble).map(readReport));
     return card(site.entries.map(entry => entryRow(entry, site, changesOf(entry))),
       ["There is no site yet. Begin with: ", h("code", "decree apply DIRECTORY")]);
   }).element];
@@ -96,19 +120,13 @@ function siteView() {
 
 // ---- a single apply ----
 
-// The lines that the apply has printed. A key may have become a secret since.
+// The lines that the apply has printed.
 function diffOf(text) {
-  const lines = [];
-  let isMasked = false;
-  for (const line of text.split("\n").filter(Boolean)) {
-    const rest = line.slice(ACTION_COLUMNS), sign = line.match(/^ {4}([-+])/)?.[1];
-    if (!line.startsWith(" ")) {
-      isMasked = isSecret(rest) || isSecret(rest.split("  ")[0] + "/");
-      lines.push(h("b", clip(isMasked ? `${line.slice(0, ACTION_COLUMNS)}${rest.split("  ")[0]}  (secret)` : line), "\n"));
-    } else if (!isMasked) {
-      lines.push(h({"-": "del.bad", "+": "ins.good"}[sign] ?? "span.quiet", clip(line.replace(/^ {4}[-+ ]?/, "")), "\n"));
-    }
-  }
+  const lines = maskDiff(text).map(line => {
+    if (!line.startsWith(" ")) return h("b", clip(line), "\n");
+    const sign = line.match(/^ {4}([-+])/)?.[1];
+    return h({"-": "del.bad", "+": "ins.good"}[sign] ?? "span.quiet", clip(line.replace(/^ {4}[-+ ]?/, "")), "\n");
+  });
   return lines.length ? h("pre.diff", lines) : h("p.quiet", "No file and no value changes.");
 }
 
@@ -124,15 +142,16 @@ function revertAdvice(entry, {live, running}) {
 
 function versionView({id = ""}) {
   if (!mayReadSite()) return [notAllowed("Site", "the versions of the site")];
-  return [new Panel(below("_decree/"), async () => {
-    const site = await readSite(), entry = site.entries.find(e => e.id === id);
+  return [new Panel(below("_decree/"), async panel => {
+    const site = await readSiteFor(panel), entry = site.entries.find(e => e.id === id);
     if (!entry) return card([], "The store no longer keeps this apply.");
     const [diff] = await Promise.all([mayReadDiffs() ? readKey(reportKey(entry, "diff")) : undefined, readReport(entry)]);
     await readMarks();
     const hasFailure = entry === site.failed && entry.report.rows.some(row => row.result === "failed");
     return [h("h1", titleOf(entry)),
       card([entryRow(entry, site, revertAdvice(entry, site),
-        hasFailure && mayReadDiffs() && [h("p", "For the output of the failed command:"), h("pre.note", "decree why")])]),
+        hasFailure && [h("p", "For the whole output of the failed command", mayReadDiffs() ? ":" : ", a user with the role _deploy runs:"),
+          h("pre.note", "decree why")])]),
       h("div.bar", h("h2", "Hosts")), card(stepRows(entry.report.rows, CHIPS_MAX), "No results are stored."),
       !entry.restarted && [h("div.bar", h("h2", "Changes")), diffOf(diff?.value ?? entry.changes.join("\n")),
         !mayReadDiffs() && h("small", "The lines of a change need the role _deploy.")]];

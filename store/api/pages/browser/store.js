@@ -16,6 +16,10 @@ function below(prefix) {
   return {from: prefix || "\0", to};
 }
 
+// The scope /app covers /app and the keys below it, but not /apple.
+const belowScope = scope => below(scope.endsWith("/") ? scope : scope + "/");
+const covers = (scope, key) => key === scope || key.startsWith(belowScope(scope).from);
+
 // The ranges of all permissions with this right: in order, and joined where they touch.
 function rangesWith(right, permissions) {
   if (!permissions) return [below("")];
@@ -49,10 +53,11 @@ const readableParts = ({from, to}) => rights.read
 
 // With these codes the store has certainly written nothing.
 const GRPC = {INVALID_ARGUMENT: 3, PERMISSION_DENIED: 7, OUT_OF_RANGE: 11, UNAUTHENTICATED: 16};
+const HTTP_SERVER_ERROR = 500;
 const PAGE_KEYS = 500;
 let revision = 0; // of the last reply
 
-// Throws an Error, with gRPC's code if the store has answered.
+// Throws an Error, with gRPC's code if the store has answered. With isFinal, no further try can work.
 async function call(path, request, timeoutMs = CALL_TIMEOUT_MS, token = sessionStorage.token) {
   const headers = {"Content-Type": "application/json"};
   if (token) headers.Authorization = token;
@@ -66,6 +71,9 @@ async function call(path, request, timeoutMs = CALL_TIMEOUT_MS, token = sessionS
   }
   if (!text.startsWith("{")) throw new Error(text.slice(0, LINE_BYTES_MAX) || `HTTP ${response.status}.`);
   const reply = JSON.parse(text);
+  if (!response.ok && reply.code === undefined) { // from `decree page` itself
+    throw set(new Error(reply.message), {isFinal: response.status < HTTP_SERVER_ERROR});
+  }
   if (!response.ok) {
     throw set(new Error(`The store says: ${reply.message.replace("etcdserver: ", "")}.`), {code: reply.code});
   }
@@ -105,28 +113,6 @@ const writeOf = (key, value, lease) => value === undefined ? {request_delete_ran
 const writeProblem = error => error.message + (Object.values(GRPC).includes(error.code) ? " Nothing was written."
   : " The change may have been written or not. It is safe to try again.");
 
-// ---- secrets, as in base/keys/secret_keys.c ----
-
-const SECRET_MARKS = SITE + "secrets";
-let marks = [];
-
-// Call it after reading values and before showing them: a mark is older than its values.
-async function readMarks() {
-  const reply = await call("v3/kv/range", {key: btoa(SECRET_MARKS), serializable: true});
-  marks = unpack(reply.kvs?.[0].value).split("\n").filter(Boolean);
-}
-
-const settingOf = key => key.replace(/^\/_(host|group)\/[^/]+/, "");
-// The first and the last slash of a mark are optional.
-const hasMark = (key, mark) => `${mark.startsWith("/") ? key : key.replace(/^\//, "")}/`.startsWith(mark);
-const isSecret = key => key.startsWith(SITE) ? key !== SECRET_MARKS && !key.startsWith(SITE_HISTORY)
-  : key.startsWith(PLAN_SECRETS) || key.startsWith(ETCD_SECRETS) ||
-    marks.some(mark => hasMark(key, mark) || hasMark(settingOf(key), mark));
-// A private key is hidden, also if nobody has declared it. `decree page` removes it, and sets has_private_key.
-const hasPrivateKey = value => /PRIVATE KEY-----([\r\n]|\\n)|PRIVATE KEY BLOCK-----|AGE-SECRET-KEY-1/.test(value ?? "");
-const hasSecret = kv => isSecret(kv.key) || kv.has_private_key || hasPrivateKey(kv.value);
-const mask = () => h("p.quiet", "(secret)");
-
 // ---- panels and their watches ----
 
 const panels = [];
@@ -140,6 +126,7 @@ class Panel {
   element = h("section", h("p.quiet", "Loading…"));
   state = "idle"; // or "reading", or "overtaken" by a change while reading, or "failed"
   watchIds = [];
+  dueMs = Infinity; // load() sets the time at which its content expires, even if no key changes
 
   // load(panel) returns the content. It depends on the keys in `range`.
   constructor(range, load) {
@@ -171,7 +158,7 @@ class Panel {
     try {
       do {
         const began = performance.now();
-        this.state = "reading";
+        set(this, {state: "reading", dueMs: Infinity});
         this.watch(); // before the read, so no change falls between them
         draw(this.element, await this.load(this));
         await new Promise(done => setTimeout(done, PAUSE_MS + performance.now() - began));

@@ -46,7 +46,7 @@ async function learnPatterns(hosts, patterns) {
 async function recordsOf(keys, signs, patterns) {
   const hosts = keys.map(({key, mod_revision}) => {
     const name = key.slice(HOSTS.length), sign = signs.get(name);
-    return {key, name, summary: sign?.mod_revision === mod_revision ? recordOf(sign.value) : {}};
+    return {key, name, mod_revision, summary: sign?.mod_revision === mod_revision ? recordOf(sign.value) : {}};
   });
   await learnPatterns(hosts, patterns);
   for (const host of hosts.filter(({summary}) => patterns.has(summary.pattern))) {

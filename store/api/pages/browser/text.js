@@ -74,6 +74,10 @@ function clip(bytes, max = LINE_BYTES_MAX, show = readable) {
   return show(bytes.slice(0, end)) + (bytes.length > end ? ` … ${size(bytes.length - end)} more` : "");
 }
 
+// A search ignores case, and the blanks around its word.
+const hasWord = (bytes, word) => readable(bytes).toLowerCase().includes(readable(word).trim().toLowerCase());
+// "ann (root@laptop)": the name that the store has authenticated, and the account on the machine.
+const personOf = (user, author) => user ? `${user} (${author})` : author;
 const keyText = key => clip(key, LINE_BYTES_MAX, quoteKey);
 const time = ms => new Date(ms).toLocaleString(undefined, {dateStyle: "medium", timeStyle: "medium"});
 
@@ -112,6 +116,12 @@ const hostLink = name => link(keyText(name), address("host", {name}));
 const chip = (host, tone, state) => h(`span.chip.${tone}`, hostLink(host), " ", h("span.state", state));
 const notAllowed = (title, what) => h("section.stack", h("h2", title), card([],
   [`You may not read ${what}. That needs the role _read: `, h("code", `decree user grant-role ${shellWord(unpack(cluster.overview.user))} _read`)]));
+
+function keysRemedy() {
+  const user = shellWord(unpack(cluster.overview.user));
+  return h("div.stack", h("p", "The role _read has no values. Root can let you read the keys below a prefix, with all secrets there:"),
+    h("pre.note", `decree role add ROLE\ndecree role grant-permission ROLE read --prefix PREFIX\ndecree user grant-role ${user} ROLE`));
+}
 
 // The first `max` items of a list as elements, and the number of the rest.
 const firstOf = (items, max, show) => [...items.slice(0, max).map(show),

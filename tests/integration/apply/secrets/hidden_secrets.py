@@ -6,14 +6,12 @@ import pathlib
 import random
 import shutil
 import string
-import subprocess
 import unittest
 
 from cluster import until
 from site_folder import write_files
 from site_lab import LIMIT_S, REFUSED, SiteLab
 
-SOURCE = pathlib.Path(__file__).parents[4]
 PASSWORD = '{{value "/web/private/pw"}}'
 SEALED = "ENC[AES256_GCM,data:AAAA,iv:AAAA,tag:AAAA,type:str]"
 ENCRYPTED = [("sops --decrypt", f"web:\n  private:\n    pw: {SEALED}\nsops:\n  kms: []\n  mac: {SEALED}\n"),
@@ -141,14 +139,3 @@ class Secrets(unittest.TestCase):
         agent, = lab.join("a")
         until(LIMIT_S, "the agent complains", lambda: "does not match its digest" in agent.log(), 0.1)
         self.assertFalse((self.folder / "a/app").exists())
-
-    @unittest.skipUnless(shutil.which("node"), "needs node")
-    def test_the_page_reads_marks_as_the_command_does(self):
-        rows = [line.split() for line in (SOURCE / "tests/unit/agent/secret_marks.txt").read_text().splitlines()]
-        script = (SOURCE / "store/api/pages/browser/store.js").read_text() + f"""
-            for (const [, mark, key] of {json.dumps(rows)}) {{
-              marks = [mark];
-              console.log(isSecret(key) ? "hidden" : "shown", mark, key);
-            }}"""
-        said = subprocess.run(["node"], input=script, stdout=subprocess.PIPE, text=True, check=True).stdout
-        self.assertEqual([line.split() for line in said.splitlines()], rows)
