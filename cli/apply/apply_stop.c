@@ -27,13 +27,24 @@ static bool starts_units(const struct apply *a, const char *host, const char *se
     return false;
 }
 
-/* Returns whether the failure says that a unit is missing. The agent gives the first text, and
- * systemctl the second. */
-static bool lacks_unit(const struct turn_row *failure)
+/* A defect of a unit that no file of the service mends. */
+enum unit_defect { UNIT_FITS, UNIT_IS_MISSING, UNIT_IS_MASKED, UNIT_CANNOT_RELOAD };
+
+/* A reload may be any command, such as systemctl, so only systemd's words tell the defect. */
+static enum unit_defect unit_defect_of(const struct turn_row *failure)
 {
     _cleanup_free_ char *said = xasprintf("%s\n%s", failure->reason, failure->output);
 
-    return strstr(said, UNIT_IS_MISSING_TEXT) != NULL || strstr(said, ".service not found") != NULL;
+    if (strstr(said, UNIT_IS_MISSING_TEXT) != NULL || strstr(said, ".service not found") != NULL) {
+        return UNIT_IS_MISSING;
+    }
+    if (strstr(said, " is masked.") != NULL) {
+        return UNIT_IS_MASKED;
+    }
+    if (strstr(said, "Job type reload is not applicable") != NULL) {
+        return UNIT_CANNOT_RELOAD;
+    }
+    return UNIT_FITS;
 }
 
 /* Returns whether to advise --write-first: a reload cannot start a program that has never had
@@ -44,7 +55,8 @@ static bool may_need_files_first(
     const struct host_record *record = fleet_find(&a->store.fleet, h->candidate.host);
     const bool is_new = host_record_service(record, failure->service) == NULL;
 
-    if (lacks_unit(failure) || starts_units(a, h->candidate.host, failure->service)) {
+    if (unit_defect_of(failure) != UNIT_FITS ||
+        starts_units(a, h->candidate.host, failure->service)) {
         return false;
     }
     return apply_host_is_broken(h) || (is_new && failure->state == SERVICE_RELOAD_FAILED);
@@ -94,6 +106,11 @@ static void explain_canary(struct apply *a)
         advise_pause(a);
     } else if (has_no_verdict(a, h->candidate.host)) {
         advise_pause(a);
+    } else if (unit_defect_of(failure) == UNIT_IS_MASKED) {
+        apply_say(a, "If the unit should run on %s, run systemctl unmask there, and apply again.\n",
+            h->candidate.host);
+    } else if (unit_defect_of(failure) == UNIT_CANNOT_RELOAD) {
+        apply_say(a, "The unit has no ExecReload=, so let the service restart it instead.\n");
     } else if (!a->retries && may_need_files_first(a, h, failure)) {
         apply_say(a, "If the service needs these files to start, add --write-first.\n");
     } else if (failure->state == SERVICE_VERIFY_FAILED && has_waiting_neighbours(a, h)) {

@@ -68,6 +68,16 @@ class PackagedUnits(FleetCase):
         for reload in "systemd:restart httpd", "systemctl restart httpd":
             self.assertNotIn("--write-first", self.apply(service(reload, "one"), code=6))
 
+    def test_a_masked_unit_and_a_unit_without_a_reload_get_their_own_remedies(self):
+        for unit in "masked", "plain":
+            self.first.write(f"/lib/systemd/system/{unit}.service", "[Service]\nExecStart=/bin/sleep infinity\n")
+        self.first.run("systemctl mask masked; systemctl start plain")
+        for reload, remedy in (("systemd:reload-or-restart masked", "systemctl unmask"), ("systemctl restart masked", "systemctl unmask"),
+                               ("systemd:reload plain", "no ExecReload="), ("systemctl reload plain", "no ExecReload=")):
+            said = self.apply(service(reload, "one"), code=6)
+            self.assertIn(remedy, said)
+            self.assertNotIn("--write-first", said)
+
 
 if __name__ == "__main__":
     unittest.main()
