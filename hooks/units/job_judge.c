@@ -96,8 +96,12 @@ void job_judge_begin(const struct unit_host *h, const struct str_list *paths,
         return;
     }
     for (size_t i = 0; i < jobs.n; i++) {
-        (void)job_results_read(h->state_fd, (struct unit){h->bus, jobs.items[i]});
-        if (change.has_other_files || str_list_has(&edited, jobs.items[i])) {
+        const struct job_results before =
+            job_results_read(h->state_fd, (struct unit){h->bus, jobs.items[i]});
+        const bool has_run = before.good_ms != 0 || before.failed_ms != 0;
+
+        /* A job that has never run is no less proven after a change of other files. */
+        if ((change.has_other_files && has_run) || str_list_has(&edited, jobs.items[i])) {
             print_remark(jobs.items[i]);
         }
     }

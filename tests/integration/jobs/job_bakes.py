@@ -52,6 +52,14 @@ class Bakes(JobCase):
         self.apply(job(script + " # new", "[service]\nverify_timeout = 30s\n"),
                    f"--bake 2s --gate 'if grep -q new /srv/tick && mkdir /run/once; then {fail}; {succeed}; fi'")
 
+    def test_a_release_gets_no_line_about_a_job_that_has_never_run(self):
+        def release(number):
+            return {**job("true", "[file release]\ncopy = release\ndest = /srv/release\n"), "web/files/release": f"{number}\n"}
+
+        self.start_fleet()
+        self.assertIn(UNPROVEN, self.apply(release(1)))
+        self.assertNotIn(UNPROVEN, self.apply(release(2)))
+
     def test_runs_count_on_any_host(self):
         _, web2 = self.start_fleet(2)
         self.apply(job("true", QUICK))
