@@ -90,13 +90,13 @@ static void add_progress(const struct service_entry *e, struct service_line *lin
     line->has_own = f->s->own.n > 0 && (differ & INPUT_OWN) == 0;
 }
 
-/* The state `paused` hides whether the service was current, and readers then judge by its last
+/* A pause hides whether the service was current, and readers then judge by its last
  * render. An edited service has not rendered for long, so its host would seem to lose versions. */
 static void keep_version_in_pause(struct service_entry *e, struct service_line *line)
 {
     const struct site_follower *site = e->feed->feeds->site;
 
-    if (line->state == SERVICE_PAUSED) {
+    if (line->state == SERVICE_PAUSED || e->feed->feeds->is_paused) {
         line->rendered_revision = MAX(line->rendered_revision, e->current_until);
     } else if (site != NULL && !e->feed->has_news && service_line_has_newest_files(line)) {
         e->current_until = site_follower_read_revision(site);

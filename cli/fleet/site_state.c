@@ -220,7 +220,10 @@ static int64_t revision_of_host(const struct host_record *host)
     int64_t revision = host->head.site_revision;
 
     host_record_for_each (s, host) {
-        if (s->from[0] != '\0' && !service_line_has_newest_files(s)) {
+        /* A pause keeps the files, also if the state names a dead program instead. */
+        const bool may_lack_changes = host->head.pause.is_set || !service_line_has_newest_files(s);
+
+        if (s->from[0] != '\0' && may_lack_changes) {
             revision = MIN(revision, s->rendered_revision);
         }
     }

@@ -165,6 +165,22 @@ class OwnStore(OnBothStores, unittest.TestCase):
         lab.run("pause", "a", "-m", "a repair")
         self.assertRegex(lab.run("hosts", code=(0, 1)), r"\na +paused +2 ")
 
+    def test_a_paused_host_with_a_dead_program_keeps_its_version(self):
+        lab = self.start(("a", "b"))
+        dead = pathlib.Path(lab.folder, "a/dead")
+        verify = f"verify = test ! -e {lab.folder}/{{{{.host}}}}/dead\nverify_interval = 1s\nverify_timeout = 1s"
+        lab.write({"web/conf.d/app.conf": lab.service("app", more=verify)})
+        lab.apply()
+        lab.run("pause", "a", "-m", "a repair")
+        dead.touch()
+        until(LIMIT_S, "the failure is noticed", lambda: "down" in lab.run("hosts", "a", code=1))
+        lab.write({"web/templates/app": "two\n"})
+        lab.apply()
+        self.assertRegex(lab.run("hosts", code=1), r"\na +down +1 .*\nb +ok +2 ")
+        dead.unlink()
+        until(LIMIT_S, "the program works again", lambda: "down" not in lab.run("hosts", "a", code=(0, 1)))
+        self.assertRegex(lab.run("hosts", code=(0, 1)), r"\na +paused +1 ")
+
     def test_the_job_for_a_pull_request_compares_with_the_live_commit(self):
         lab = self.start(("web1", "web2"))  # a single letter may also stand in the random name of the folder
         reader = self.add_reader()
