@@ -336,7 +336,23 @@ static const char *shown_reload(const struct plan_line *line)
     return line->result == PLAN_REFUSED ? "" : line->reload;
 }
 
-static void add_row(struct table *t, const char *host, const struct plan_line *line)
+/* If all hosts have failed, the last three columns would have only dashes. */
+static bool has_effects(const struct plan_answers *a)
+{
+    for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
+        for (size_t i = 0; i < h->answer.n_lines; i++) {
+            const struct plan_line *line = &h->answer.lines[i];
+
+            if (line->n_files > 0 || shown_reload(line)[0] != '\0') {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static void add_row(
+    struct table *t, const char *host, const struct plan_line *line, bool shows_effects)
 {
     const char *file = line->files.n > 0 ? line->files.items[0] : "";
     _cleanup_free_ char *files = xasprintf("%" PRId64 ": %s, …", line->n_files, file);
@@ -346,6 +362,9 @@ static void add_row(struct table *t, const char *host, const struct plan_line *l
     add_cell(t, host);
     add_cell(t, line->service);
     add_cell(t, result_of_row(line));
+    if (!shows_effects) {
+        return;
+    }
     add_cell(t, line->n_files > 0 ? lines : "");
     add_cell(t, line->n_files > 1 ? files : file);
     add_cell(t, shown_reload(line));
@@ -356,7 +375,8 @@ static bool is_unchanged(const struct plan_line *line)
     return result_of_row(line) == unchanged_name;
 }
 
-static void add_rows(struct table *t, const char *hosts, const struct plan_answer *answer)
+static void add_rows(
+    struct table *t, const char *hosts, const struct plan_answer *answer, bool shows_effects)
 {
     struct plan_line rest = plan_line_of_host(PLAN_RESULTS, "");
     _cleanup_free_ char *count = NULL;
@@ -367,14 +387,14 @@ static void add_rows(struct table *t, const char *hosts, const struct plan_answe
     }
     for (size_t i = 0; i < answer->n_lines; i++) {
         if (n_unchanged <= UNCHANGED_ROWS_MAX || !is_unchanged(&answer->lines[i])) {
-            add_row(t, hosts, &answer->lines[i]);
+            add_row(t, hosts, &answer->lines[i], shows_effects);
         }
     }
     if (n_unchanged > UNCHANGED_ROWS_MAX) {
         rest.service = count = xasprintf("(%zu services)", n_unchanged);
     }
     if (count != NULL || answer->n_lines == 0) {
-        add_row(t, hosts, &rest);
+        add_row(t, hosts, &rest, shows_effects);
     }
 }
 
@@ -509,7 +529,9 @@ static char *name_merged_hosts(const struct name_map *merged, const char *id)
 
 static void print_all(const struct plan_answers *a, bool merges, FILE *out)
 {
-    _cleanup_table_ struct table *t = table_new("HOST|SERVICE|RESULT|LINES|FILES|RELOAD?");
+    const bool shows_effects = has_effects(a);
+    _cleanup_table_ struct table *t = table_new(
+        shows_effects ? "HOST|SERVICE|RESULT|LINES|FILES|RELOAD?" : "HOST|SERVICE|RESULT");
     _cleanup_strbuf_ struct strbuf notes = {0};
     _cleanup_overview_ struct overview o = overview_make(out, a->n);
     _cleanup_name_map_ struct name_map merged = merges ? merge_hosts(a) : (struct name_map){0};
@@ -532,7 +554,7 @@ static void print_all(const struct plan_answers *a, bool merges, FILE *out)
         if (merges) {
             name_set_add(&printed, id);
         }
-        add_rows(t, names, &h->answer);
+        add_rows(t, names, &h->answer, shows_effects);
         for (size_t i = 0; i < h->answer.n_lines; i++) {
             struct plan_line line = h->answer.lines[i];
 
