@@ -96,7 +96,8 @@ const struct command_row commands[] = {
     {.command = &cmd_hosts_add,
         .listing = LISTED_FOR_ETCD,
         .examples = "decree hosts add web7\ndecree hosts add web8 --no-password\n"},
-    {.command = &cmd_hosts_grant, .examples = "decree hosts grant web1 /db/\n"},
+    {.command = &cmd_hosts_grant,
+        .examples = "decree hosts grant web1 /db/\ndecree hosts grant --group web /app/\n"},
     {.command = &cmd_hosts_forget,
         .examples = "decree hosts forget web7\ndecree hosts forget --state silent\n"},
 

@@ -1,5 +1,6 @@
 /* Compares the roles of groups with the site. A group may read each key that its services name, and
  * the keys below it. A deployer may change only permissions for keys that the deployer may read. */
+#include "fleet_keys.h"
 #include "scope.h"
 #include "stages.h"
 
@@ -74,6 +75,21 @@ static void take_permission(const struct permission *p, const json_t *needed_las
     }
 }
 
+/* `decree hosts grant --group` grants a prefix and its top key for local services, which no site
+ * names. Only that command also lets a group write the rollouts of the prefix. */
+static void spare_grant_of_root(const struct permission *p, json_t *surplus)
+{
+    if (!p->writes || !bytes_starts_with(p->key, BYTES_LITERAL(FLEET_ROLLOUTS "/"))) {
+        return;
+    }
+    const char *prefix = (const char *)p->key.data + strlen(FLEET_ROLLOUTS);
+
+    if (permission_is_prefix(prefix)) {
+        (void)json_object_del(surplus, prefix);
+        (void)json_object_deln(surplus, prefix, strlen(prefix) - 1);
+    }
+}
+
 static struct gap gap_of(const struct changeset *c, const char *group)
 {
     const struct group_state *state = snapshot_group(c->store, group);
@@ -82,6 +98,9 @@ static struct gap gap_of(const struct changeset *c, const char *group)
 
     for (size_t i = 0; i < state->n_permissions; i++) {
         take_permission(&state->permissions[i], needed_last, gap);
+    }
+    for (size_t i = 0; i < state->n_permissions; i++) {
+        spare_grant_of_root(&state->permissions[i], gap.surplus);
     }
     return gap;
 }
