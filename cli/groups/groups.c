@@ -153,6 +153,19 @@ int groups_ensure(struct rpc *rpc, const char *group, struct err *reterr)
     return grant_outcome(&g, reterr);
 }
 
+int groups_ensure_deploy_role(struct rpc *rpc, struct err *reterr)
+{
+    _cleanup_grant_ struct grant g = {.rpc = rpc};
+    struct store_kind kind = {};
+
+    g.outcome = store_kind_read(rpc, &kind, &g.err);
+    if (!kind.is_etcd && kind.has_auth) {
+        ensure_guard(&g);
+        ensure_deploy_role(&g);
+    }
+    return grant_outcome(&g, reterr);
+}
+
 /* ---- reading ---- */
 
 /* The caller's; NULL if it is no JSON. */

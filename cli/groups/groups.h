@@ -21,6 +21,10 @@ int groups_check_store(struct rpc *rpc, struct err *reterr);
  * On etcd, it only makes the group's role. */
 int groups_ensure(struct rpc *rpc, const char *group, struct err *reterr);
 
+/* The same without a group, so that a deployer can get a login before the first host joins. Does
+ * nothing on etcd, and on a store without authentication. */
+int groups_ensure_deploy_role(struct rpc *rpc, struct err *reterr);
+
 /* The operations of a txn that delete SITE_KEYS, the caller's. The marks of secrets stay, since
  * they can only hide values. */
 json_t *groups_site_deletions(void);

@@ -6,6 +6,7 @@
 #include "access_commands.h"
 #include "fleet_pages.h"
 #include "grant.h"
+#include "groups.h"
 #include "hint.h"
 #include "join_commands.h"
 #include "keys_commands.h"
@@ -182,8 +183,13 @@ static int run_grant_role(struct cli *cli, const struct args *args)
 {
     const char *user = args->words[0], *role = args->words[1];
     _cleanup_err_ struct err e = {0};
-    int r = strcmp(role, SITE_READ_ROLE) == 0 ? read_role_ensure(cli->rpc, &e) : 0;
+    int r = 0;
 
+    if (strcmp(role, SITE_READ_ROLE) == 0) {
+        r = read_role_ensure(cli->rpc, &e);
+    } else if (strcmp(role, SITE_DEPLOY_ROLE) == 0) {
+        r = groups_ensure_deploy_role(cli->rpc, &e);
+    }
     if (r != 0) {
         return cmd_fail(r, &e);
     }

@@ -144,6 +144,8 @@ static int ensure_user(struct rpc *rpc, const char *name, const char *role, stru
 
     if (r == 0 && strcmp(role, SITE_READ_ROLE) == 0) {
         r = read_role_ensure(rpc, reterr);
+    } else if (r == 0 && strcmp(role, SITE_DEPLOY_ROLE) == 0) {
+        r = groups_ensure_deploy_role(rpc, reterr);
     } else if (r == 0 && strcmp(role, "root") != 0) {
         r = rpc_call(rpc, V3_READ, "/auth/role/get", json_pack("{s:s}", "role", role), NULL, reterr);
     }
