@@ -7,6 +7,7 @@
 #include <openssl/rand.h>
 
 #include "access_commands.h"
+#include "file.h"
 #include "fleet_keys.h"
 #include "hint.h"
 #include "join_commands.h"
@@ -138,6 +139,14 @@ static void undo(struct program *p)
 
 /* ---- credentials ---- */
 
+/* The directory often lies in the site's checkout, where `git add .` would take the private key. */
+static int hide_from_git(const char *dir, struct err *reterr)
+{
+    const int r = dir_make(dir, reterr);
+
+    return r != 0 ? r : file_save(dir, ".gitignore", BYTES_LITERAL("*\n"), reterr);
+}
+
 static int add_with_certificate(struct program *p, const struct args *args)
 {
     _cleanup_credentials_ struct credentials c = {0};
@@ -149,6 +158,9 @@ static int add_with_certificate(struct program *p, const struct args *args)
             p->err, -EINVAL, "%s has a certificate: remove it, or name another directory", c.dir);
     }
     r = add_user(p, args);
+    if (r == 0) {
+        r = hide_from_git(c.dir, p->err);
+    }
     if (r == 0) {
         r = token_create(p->cli->rpc, JOIN_USER,
             json_pack("{s:i, s:s}", "ttl", TOKEN_TTL_S, "user", p->name), &token, p->err);
@@ -238,9 +250,10 @@ const struct command cmd_program_add = {
     .summary = "make a user, a role and a lasting login for a program",
     .details = "Prints the lines for the configuration of Traefik or CoreDNS if NAME contains\n"
                "traefik or coredns, and else the variables of etcdctl. In a cluster with its own\n"
-               "CA the login is a certificate in DIRECTORY/credentials [NAME/credentials]. In\n"
-               "other clusters it is a random password. Neither needs a renewal. With --write,\n"
-               "the program may also read the reports of the hosts, which --wait needs.\n",
+               "CA the login is a certificate in DIRECTORY/credentials [NAME/credentials],\n"
+               "which git ignores. In other clusters it is a random password. Neither needs a\n"
+               "renewal. With --write, the program may also read the reports of the hosts,\n"
+               "which --wait needs.\n",
     .flags = {FLAG(READ), FLAG(WRITE)},
     .run = run_add,
 };
