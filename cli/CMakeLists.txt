@@ -21,7 +21,7 @@ cli_sources(common
     child.c cluster_name.c colour.c command_line.c commands.c habits.c hint.c log_walk.c progress.c put_batch.c secret_marks.c
     selection.c site_place.c table.c table_layout.c this_host.c value_reads.c values_txn.c)
 cli_sources(login
-    chosen_cluster.c host_login.c kept_logins.c login.c login_reach.c login_variable.c named_login.c)
+    chosen_cluster.c denial.c host_login.c joined_host.c kept_logins.c login.c login_reach.c login_variable.c named_login.c)
 cli_sources(wait
     arrival.c awaited_write.c brief_hosts.c host_watch.c idle_write.c presence.c)
 cli_sources(trees
@@ -87,7 +87,7 @@ cli_sources(commands/inspect
 cli_sources(commands/cluster
     backup_dir.c backup_disk.c backup_file.c backup_report.c cmd_backup.c cmd_backup_accept.c cmd_backup_restore.c
     cmd_maintenance.c cmd_member.c cmd_replace.c cmd_snapshot.c cmd_status.c member_removal.c member_start.c
-    status_brief.c store_user.c)
+    status_brief.c status_own_host.c store_user.c)
 cli_sources(commands/deploy
     cmd_adopt.c cmd_apply.c cmd_check_render.c cmd_init.c cmd_pause.c cmd_pin.c cmd_restart.c cmd_rollback.c
     cmd_site_cluster.c cmd_site_diff.c cmd_site_enable.c cmd_site_export.c cmd_site_freeze.c cmd_site_log.c

@@ -217,6 +217,19 @@ static bool must_be_quiet(const struct command *command, const char *first_word)
     return strcmp(first_word, COMPLETE_WORD) == 0 || (runs_job && isatty(STDERR_FILENO) != 1);
 }
 
+/* Whether the exit code may be that of the user's program, and so says nothing about the store. */
+static bool runs_program(const struct command *command)
+{
+    return (command->traits & COMMAND_TAKES_REST) != 0 || command == &cmd_jobs ||
+        command == &cmd_jobs_run;
+}
+
+/* `decree login` needs no login yet, and `decree once` has advice of its own. */
+static bool needs_login(const struct command *command, const struct args *args)
+{
+    return needs_store(command, args) && command != &cmd_login && command != &cmd_once;
+}
+
 int main(int argc, char **argv)
 {
     const struct command *command;
@@ -263,6 +276,9 @@ int main(int argc, char **argv)
         exit_code = chosen_cluster_require(&cli, &e);
     }
     exit_code = exit_code != 0 ? exit_code : login_begin(&cli, &args, &e);
+    if (exit_code == 0 && needs_login(command, &args) && login_is_missing(&cli)) {
+        exit_code = err_set(&e, V3_UNREACHABLE, "you have no login for the store");
+    }
     /* A login can read the name only when it has succeeded. */
     if (exit_code == 0 && command != &cmd_login && expected_cluster(&cli, command, &args) != NULL) {
         struct cluster_name found = {0};
@@ -277,8 +293,7 @@ int main(int argc, char **argv)
     }
     set_cluster(&cli, name);
     exit_code = exit_code != 0 ? cmd_fail(exit_code, &e) : cmd_run(command, &cli, &args);
-    /* Any other exit code of such a command is that of the program which it has run. */
-    if ((command->traits & COMMAND_TAKES_REST) == 0 || cmd_has_failed()) {
+    if (!runs_program(command) || cmd_has_failed()) {
         command_advise(command, exit_code);
         login_advise(&cli, exit_code);
     }

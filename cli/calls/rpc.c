@@ -11,6 +11,7 @@
 #include "clock.h"
 #include "grpc.h"
 #include "plan_keys.h"
+#include "replace.h"
 #include "rpc_state.h"
 #include "tunnel.h"
 
@@ -249,9 +250,15 @@ int rpc_idle(struct rpc *c, int wait_ms)
 
 /* ---- the end of a request ---- */
 
+char *rpc_plain_error(const char *text)
+{
+    return text_replace(text, "etcdserver: ", "");
+}
+
 /* Says what happened and what to do now. */
 static void explain(const struct v3_reply *reply, struct rpc_answer *a)
 {
+    _cleanup_free_ char *error = rpc_plain_error(reply->error);
     const char *before = "", *after = "";
 
     if (reply->outcome != V3_UNREACHABLE || a->is_foreign) {
@@ -268,7 +275,7 @@ static void explain(const struct v3_reply *reply, struct rpc_answer *a)
         before = "no decreed answers at ";
         after = tunnel_is_used() || a->was_reached ? "" : "; is it running? Start decreed, name it with --endpoints, or run decree login";
     }
-    err_set(&a->error, (int)reply->outcome, "%s%s%s", before, reply->error, after);
+    err_set(&a->error, (int)reply->outcome, "%s%s%s", before, error, after);
     a->error.cause = reply->code;
 }
 

@@ -103,6 +103,10 @@ bool rpc_lacks_advice(const struct err *e);
 int rpc_read_long(
     struct rpc *c, const char *path, json_t *request_consume, json_t **ret, struct err *reterr);
 
+/* The protocol begins most errors with "etcdserver: ", which misleads a user without an etcd. Returns
+ * the text without this word, the caller's. The errors of all calls above lack it already. */
+char *rpc_plain_error(const char *text);
+
 /* Whether any endpoint has ever answered a call. */
 bool rpc_has_answer(const struct rpc *c);
 /* The endpoint that has answered the last call. */

@@ -5,6 +5,7 @@
 #include "clock.h"
 #include "escape.h"
 #include "job_host.h"
+#include "joined_host.h"
 #include "lock.h"
 #include "selection.h"
 
@@ -32,7 +33,7 @@ static int read_prefix(const struct cli *cli, const char *prefix, json_t *kvs, s
 static int read_all(const struct cli *cli, json_t *kvs, struct err *reterr)
 {
     int r = read_prefix(cli, JOB_KEYS, kvs, reterr);
-    json_auto_t *groups = r == V3_REFUSED ? lock_host_groups(cli) : NULL;
+    json_auto_t *groups = r == V3_REFUSED ? joined_host_groups(cli) : NULL;
 
     v3_for_each (group, groups) {
         _cleanup_free_ char *prefix = xasprintf(JOB_KEYS "%s.", json_string_value(group));

@@ -5,17 +5,13 @@
 #include <inttypes.h>
 #include <signal.h>
 
-#include "cert.h"
 #include "clock.h"
-#include "file.h"
-#include "fleet_keys.h"
-#include "shell_word.h"
-#include "site_keys.h"
+#include "denial.h"
+#include "joined_host.h"
 #include "table.h"
 #include "this_host.h"
 
 enum {
-    CERT_BYTES_MAX = 1 << 20,
     WATCH_MS_MAX = 10 * 1000, /* a watch at a member that is cut off stays silent */
     NAMED_MAX = 3,            /* holders in a message */
 };
@@ -44,25 +40,10 @@ json_t *lock_range(const char *name)
     return v3_keys(bytes_str(start), bytes_str(end));
 }
 
-/* The caller's; NULL unless the login is the certificate of a joined agent. */
-static char *joined_name(const struct cli *cli)
-{
-    _cleanup_strbuf_ struct strbuf cert = {0};
-    struct cert_facts facts;
-
-    if (cli->standing != CLI_OF_AGENT || cli->tls.cert == NULL ||
-        file_read(cli->tls.cert, CERT_BYTES_MAX, &cert, NULL) < 0 ||
-        !cert_read(strbuf_cstr(&cert), &facts) ||
-        !bytes_starts_with(bytes_str(facts.name), BYTES_LITERAL(JOIN_HOST_PREFIX))) {
-        return NULL;
-    }
-    return xstrdup(facts.name + strlen(JOIN_HOST_PREFIX));
-}
-
 char *lock_host_name(const struct cli *cli)
 {
     const char *configured = this_host_setting(cli->host, HOST_NAME);
-    char *name = joined_name(cli);
+    char *name = joined_host_name(cli);
 
     if (name != NULL) {
         return name;
@@ -70,80 +51,13 @@ char *lock_host_name(const struct cli *cli)
     return xstrdup(configured != NULL ? configured : address_host_name());
 }
 
-json_t *lock_host_groups(const struct cli *cli)
-{
-    _cleanup_free_ char *name = joined_name(cli), *key = NULL;
-    json_auto_t *reply = NULL, *membership = NULL;
-
-    if (name == NULL) {
-        return NULL;
-    }
-    key = xasprintf(SITE_HOSTS "%s", name);
-    (void)rpc_call(
-        cli->rpc, V3_READ, "/kv/range", v3_keys(bytes_str(key), BYTES_LITERAL("")), &reply, NULL);
-    membership = lock_value(json_array_get(json_object_get(reply, "kvs"), 0));
-    return json_incref(json_object_get(membership, "groups"));
-}
-
-/* The role that an operator would extend: the first group of this host, or else its own role. */
-static char *role_of(const struct cli *cli)
-{
-    _cleanup_free_ char *name = joined_name(cli);
-    json_auto_t *groups = lock_host_groups(cli);
-    const char *group = json_string_value(json_array_get(groups, 0));
-
-    if (group != NULL) {
-        return xasprintf(SITE_GROUP_ROLE "%s", group);
-    }
-    return name != NULL ? xasprintf(JOIN_HOST_PREFIX "%s", name) : xstrdup("ROLE");
-}
-
-/* A host may take each lock below _decree/locks/ whose name begins with one of its groups and a
- * dot. The name is not translated, since two releases would then take different locks. Returns the
- * permitted name, the caller's; or NULL. */
-static char *permitted_name(const struct cli *cli, const char *name)
-{
-    json_auto_t *groups = lock_host_groups(cli);
-
-    if (json_array_size(groups) == 0 || strchr(name, '/') != NULL) {
-        return NULL;
-    }
-    v3_for_each (group, groups) {
-        _cleanup_free_ char *start = xasprintf("%s.", json_string_value(group));
-
-        if (bytes_starts_with(bytes_str(name), bytes_str(start))) {
-            return xasprintf(OWN_KEYS "locks/%s", name);
-        }
-    }
-    return xasprintf(OWN_KEYS "locks/%s.%s", json_string_value(json_array_get(groups, 0)), name);
-}
-
-static char *suggest_name(const struct cli *cli, const char *name)
-{
-    _cleanup_free_ char *permitted = permitted_name(cli, name);
-    _cleanup_free_ char *word = permitted != NULL ? shell_word(permitted) : NULL;
-
-    return word != NULL ? xasprintf("This host may use the name %s instead. Otherwise: ", word)
-                        : xstrdup("");
-}
-
 int lock_advise(
     const struct cli *cli, int outcome, const char *rights, const char *name, struct err *reterr)
 {
-    _cleanup_free_ char *role = NULL, *role_word = NULL, *prefix = NULL, *word = NULL, *way = NULL;
+    _cleanup_free_ char *prefix = xasprintf("%s/", name);
+    const struct denied_keys denied = {{prefix, true}, .writes = strcmp(rights, "read") != 0};
 
-    if (outcome != V3_REFUSED || reterr->cause != DECREE_EPERMISSION_DENIED) {
-        return outcome;
-    }
-    way = suggest_name(cli, name);
-    role = role_of(cli);
-    role_word = shell_word(role);
-    prefix = xasprintf("%s/", name);
-    word = shell_word(prefix);
-    return err_set(reterr, outcome,
-        "%s. %sRoot can allow it, on a member: decree role grant-permission %s %s --prefix %s%s",
-        err_text(DECREE_EPERMISSION_DENIED), way, role_word, rights, prefix[0] == '-' ? "-- " : "",
-        word);
+    return denial_advise(cli, outcome, denied, reterr);
 }
 
 int lock_read_queue(struct rpc *rpc, const char *name, json_t **ret, struct err *reterr)

@@ -51,8 +51,6 @@ int lock_exit_code(int outcome, const struct guard_result *result, const struct 
 
 /* The name of this host in `decree hosts`, the caller's. */
 char *lock_host_name(const struct cli *cli);
-/* The groups of this host as an array, the caller's; NULL unless the login is its agent's. */
-json_t *lock_host_groups(const struct cli *cli);
 /* Adds the command that grants NAME/ to a refusal for lack of rights. Returns the outcome. */
 int lock_advise(
     const struct cli *cli, int outcome, const char *rights, const char *name, struct err *reterr);

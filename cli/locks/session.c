@@ -152,7 +152,7 @@ int session_open(
             json_pack("{s:o}", "TTL", v3_from_uint((ttl_ms + 999) / 1000)), &reply, reterr);
         lease = reply;
     }
-    if (is_refusal(r, reterr, DECREE_EPERMISSION_DENIED)) {
+    if (id == 0 && is_refusal(r, reterr, DECREE_EPERMISSION_DENIED)) {
         err_prefix(reterr, "no lease (with an agent's login, --ttl is at most 10m)");
         reterr->cause = 0; /* no permission for the lock would help */
     }

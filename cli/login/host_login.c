@@ -73,6 +73,12 @@ void host_login_offer(struct cli *cli)
     explicit_bzero(password, text.len);
 }
 
+bool host_login_stands_in(const struct cli *cli)
+{
+    return cli->has_host_login && cli->token != NULL &&
+        v3_client_token(rpc_client(cli->rpc)) != cli->token;
+}
+
 void host_login_explain_denial(const struct cli *cli)
 {
     const struct v3_client *client;
@@ -81,13 +87,12 @@ void host_login_explain_denial(const struct cli *cli)
         return;
     }
     client = rpc_client(cli->rpc);
-    if (cli->token != NULL && v3_client_token(client) == cli->token) {
-        return;
-    }
-    if (cli->token != NULL) {
+    if (host_login_stands_in(cli)) {
         (void)fputs("decree: your login has ended, so the command has used the login of this host. "
                     "Log in again with decree login NAME\n",
             stderr);
+    } else if (cli->token != NULL) {
+        return;
     }
     if (cli->password_file != NULL && !v3_client_has_login(client)) {
         text_printf(stderr, "decree: the agent's password in %s is missing, empty or wrong\n",

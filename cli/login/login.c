@@ -25,6 +25,10 @@
 #include "this_host.h"
 #include "tunnel.h"
 
+#define SHUT_OUT_ADVICE                                                                            \
+    "only root can use the login of this host. Run the command with sudo, or ask for a login of "  \
+    "your own: decree token create --for USER"
+
 enum { PASSWORD_LINE_MAX = 1024 };
 
 /* ---- passwords ---- */
@@ -333,8 +337,10 @@ int login_find_credentials(
     struct cli *cli, const struct args *args, const char *cluster, struct err *reterr)
 {
     const char *word = getenv(LOGIN_VARIABLE);
+    /* A pull request from a fork gets no secrets, and may still run decree check. */
+    const bool is_set = word != NULL && (word[0] != '\0' || !cli->is_offline);
     /* The command that makes a new value must work while the old value is broken. */
-    const bool has_variable = word != NULL && word[0] != '\0' && !args_has(args, FLAG_PRINT_LOGIN);
+    const bool has_variable = is_set && !args_has(args, FLAG_PRINT_LOGIN);
     const bool is_given = has_variable || cli->endpoints_given || cli->tls.cert != NULL;
 
     if (cluster != NULL && !is_given) {
@@ -392,9 +398,7 @@ void login_advise(const struct cli *cli, int exit_code)
         host_login_explain_denial(cli);
     }
     if (cli->standing == CLI_SHUT_OUT && exit_code == EXIT_UNREACHABLE) {
-        (void)fputs("decree: only root can use the login of this host. Run the command with sudo, "
-                    "or ask for a login of your own: decree token create --for USER\n",
-            stderr);
+        (void)fputs("decree: " SHUT_OUT_ADVICE "\n", stderr);
     } else if (cli->standing == CLI_OF_MEMBER && exit_code == EXIT_UNREACHABLE) {
         (void)fputs(
             "decree: the member on this host may be stopped, or wait for other members. Its "
@@ -405,11 +409,20 @@ void login_advise(const struct cli *cli, int exit_code)
         (void)fputs("decree: " LOGIN_VARIABLE " knows only the members of its first day. Name a "
                     "later member with --endpoints or DECREE_ENDPOINTS\n",
             stderr);
-    } else if (cli->standing == CLI_OF_AGENT && exit_code == EXIT_REFUSED) {
-        (void)fputs(
-            "decree: this host has only its agent's permissions; root on a member has them all\n",
+    } else if (cli->standing == CLI_OF_AGENT && cmd_was_denied()) {
+        (void)fputs("decree: this host has only its agent's permissions. Run the command as root on "
+                    "a member, or with a login of your own\n",
             stderr);
     }
+}
+
+bool login_is_missing(const struct cli *cli)
+{
+    if (cli->standing != CLI_SHUT_OUT || cli->token != NULL || !this_host_is_secured(cli->host)) {
+        return false;
+    }
+    /* Root may have switched authentication off, and added a listener without TLS. */
+    return rpc_call(cli->rpc, V3_READ, "/cluster/member/list", json_object(), NULL, NULL) != 0;
 }
 
 static int parse_user_token(const char *text, struct join_token *ret, struct err *reterr)

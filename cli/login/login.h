@@ -16,6 +16,10 @@ void login_end(const struct cli *cli);
 /* After a command: explains a failure that may come from this host's member, agent or login. */
 void login_advise(const struct cli *cli, int exit_code);
 
+/* After login_begin: whether this user reaches no store, since only root may read the host's login.
+ * The call would fail with an error of TLS, which hides this cause. */
+bool login_is_missing(const struct cli *cli);
+
 /* Logs in if the arguments or a kept login say so, and gives cli->rpc the token. A store without
  * authentication needs none. Outcomes as rpc_call. */
 int login_begin(struct cli *cli, const struct args *args, struct err *reterr);

@@ -69,6 +69,11 @@ int login_variable_read(const char *word, struct credentials *ret, struct err *r
     json_auto_t *login = decode(word);
     char **paths[] = {&ret->ca, &ret->cert, &ret->key};
 
+    if (word[0] == '\0') {
+        return err_set(reterr, -EINVAL,
+            LOGIN_VARIABLE " is empty, as when a job cannot read its secret: set it to the output "
+                           "of decree login TOKEN --print, or unset it to use another login");
+    }
     if (v3_text(login, "endpoints")[0] == '\0') {
         return err_set(reterr, -EINVAL,
             LOGIN_VARIABLE " is incomplete, or no login: set it to the whole output of decree "

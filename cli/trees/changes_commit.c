@@ -15,6 +15,7 @@
 #include <inttypes.h>
 
 #include "commands.h"
+#include "denial.h"
 #include "request_limits.h"
 #include "table.h"
 
@@ -217,6 +218,11 @@ static int apply(const struct changes *c, const struct cli *cli, const struct ar
     return 0;
 }
 
+static int advise(const struct changes *c, const struct cli *cli, int outcome, struct err *reterr)
+{
+    return denial_advise(cli, outcome, (struct denied_keys){c->where, .writes = true}, reterr);
+}
+
 int changes_apply(
     const struct changes *c, const struct cli *cli, const struct args *args, struct err *reterr)
 {
@@ -226,7 +232,7 @@ int changes_apply(
     if (result != NULL) {
         cmd_print_json(result);
     }
-    return r;
+    return advise(c, cli, r, reterr);
 }
 
 int changes_apply_and_wait(const struct changes *c, const struct tree *now,
@@ -238,7 +244,7 @@ int changes_apply_and_wait(const struct changes *c, const struct tree *now,
     int r = apply(c, cli, args, &result, &e);
 
     if (r != 0) {
-        return cmd_fail(r, &e);
+        return cmd_fail(advise(c, cli, r, &e), &e);
     }
     a->change.revision = c->n > 0 ? c->list[c->n - 1].written : c->revision;
     for (size_t i = 0; i < c->n; i++) {

@@ -3,6 +3,7 @@
 #include "awaited_write.h"
 
 #include "commands.h"
+#include "denial.h"
 
 static int read_before(const struct arrival *a, struct rpc *rpc, const json_t *request,
     json_t **ret, struct err *reterr)
@@ -115,6 +116,12 @@ int awaited_write(const struct cli *cli, const struct args *args, enum write_kin
         return cmd_fail(r, &e);
     }
     r = sender(cli, kind, request, &reply, &e);
+    if (kind == WRITE_PUT) {
+        r = denial_advise(
+            cli, r, (struct denied_keys){.keys.key = args->words[0], .writes = true}, &e);
+    } else if (kind == WRITE_DELETE) {
+        r = denial_advise_range(cli, r, args, true, &e);
+    }
     if (r != 0) {
         code = cmd_fail(r, &e);
         return r == CMD_SAID_NO && a.is_wanted ? EXIT_HOST_REFUSED : code;

@@ -27,6 +27,7 @@
 #include "site_words.h"
 #include "stale_rosters.h"
 #include "status_brief.h"
+#include "status_own_host.h"
 #include "table.h"
 
 /* The answers so far. */
@@ -160,7 +161,9 @@ static void add_error(struct strbuf *out, const json_t *members, const char *err
     const char *kind = has_id ? strstr(error, before_kind) : error;
 
     if (kind == NULL || strncmp(kind, before_kind, sizeof(before_kind) - 1) != 0) {
-        strbuf_append_str(out, error);
+        _cleanup_free_ char *plain = rpc_plain_error(error);
+
+        strbuf_append_str(out, plain);
         return;
     }
     kind += sizeof(before_kind) - 1;
@@ -521,6 +524,7 @@ static int run_status(struct cli *cli, const struct args *args _unused_)
         host_rows_read_ahead(cli, NULL); /* these reads travel with the options */
     }
     options = survey_ask_options(&s, cli);
+    status_own_host_show(cli, list != NULL, rows);
     if (list != NULL) {
         show_name(cli, rows);
     }
@@ -549,6 +553,7 @@ const struct command cmd_status = {
         "Only the members decide the exit code: 1 when a member is down or has a problem,\n"
         "and 3 when no member answers. -o json lists the members, each with the site. For a\n"
         "script, decree hosts judges the hosts. The age of the last backup comes last.\n"
+        "On a host that runs only the agent, the state of this host comes first.\n"
         "With the name of a host, a service or a job, it is the same as decree why.\n",
     .traits = COMMAND_MULTIPLEXES,
     .run = run_status,

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "coordinate_commands.h"
+#include "denial.h"
 #include "lock.h"
 #include "selection.h"
 #include "table.h"
@@ -101,7 +102,8 @@ static int run_locks(struct cli *cli, const struct args *args)
     _cleanup_tree_ struct tree names = {0};
     json_t *rows = json_array();
     json_auto_t *all = json_pack("{s:o}", "locks", rows);
-    int r = find_names(cli->rpc, args->n_words > 0 ? args->words[0] : "", &names, &e);
+    const struct selection where = {args->n_words > 0 ? args->words[0] : "", true};
+    int r = find_names(cli->rpc, where.key, &names, &e);
 
     for (size_t i = 0; i < names.n && r == 0; i++) {
         json_auto_t *queue = NULL;
@@ -110,7 +112,7 @@ static int run_locks(struct cli *cli, const struct args *args)
         add_rows(rows, names.entries[i].key, queue);
     }
     if (r != 0) {
-        return cmd_fail(r, &e);
+        return cmd_fail(denial_advise(cli, r, (struct denied_keys){.keys = where}, &e), &e);
     }
     if (cli->format == OUTPUT_JSON) {
         cmd_print_json(all);

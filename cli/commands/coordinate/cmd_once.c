@@ -3,9 +3,9 @@
 
 #include "coordinate_commands.h"
 #include "duration.h"
+#include "login.h"
 #include "once_job.h"
 #include "run_as.h"
-#include "this_host.h"
 
 static const struct duration_rule every_rule = {
     .min_ms = 1000, .max_ms = UINT64_C(366) * 24 * 60 * 60 * 1000};
@@ -90,7 +90,7 @@ static int run_once(struct cli *cli, const struct args *args)
         .runs_again = args_has(args, FLAG_AGAIN),
         .reports_output = args_has(args, FLAG_REPORT_OUTPUT),
         .has_slots = args_has(args, FLAG_EVERY),
-        .lacks_login = cli->standing == CLI_SHUT_OUT && this_host_is_secured(cli->host),
+        .lacks_login = login_is_missing(cli),
         .schedule_key = v3_from_bytes(bytes_str(schedule_key)),
         .called_ms = called_ms,
         .boot_time_ms = (int64_t)clock_wall_ms() - (int64_t)called_ms,
@@ -105,7 +105,7 @@ static int run_once(struct cli *cli, const struct args *args)
         r = once_take_turn(&j, &e);
         r = r != 0 ? r : once_run(&j, &result, &e);
     }
-    if (r == V3_UNREACHABLE && j.lacks_login) {
+    if ((r == V3_UNREACHABLE || r == V3_REFUSED) && j.lacks_login) {
         err_set(&e, r,
             "this user has no login, so %s has not run. Call decree once as root, and name the "
             "user of the command with --as USER",

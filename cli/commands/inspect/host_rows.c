@@ -226,7 +226,16 @@ static char *json_of(const struct host_row *row, const struct host_record *host)
     return json_take_text(json);
 }
 
-static void row_deinit(struct host_row *row)
+struct host_row host_row_of_record(const struct host_record *host)
+{
+    struct host_row row = judge(&(struct site_state){}, host);
+
+    row.services = services_of(host);
+    row.json = json_of(&row, host);
+    return row;
+}
+
+void host_row_deinit(struct host_row *row)
 {
     free(row->name);
     free(row->release);
@@ -264,7 +273,7 @@ static void add_row(struct reading *r, const struct host_record *host)
         judge_silence(r, &row, host->head.address);
     }
     if ((r->all->states >> row.state & 1) == 0) {
-        row_deinit(&row);
+        host_row_deinit(&row);
         return;
     }
     row.version = site_state_host_version(&r->all->site, host);
@@ -439,7 +448,7 @@ void host_rows_sort_worst_first(struct host_rows *all)
 void host_rows_deinit(struct host_rows *all)
 {
     for (size_t i = 0; i < all->n; i++) {
-        row_deinit(&all->rows[i]);
+        host_row_deinit(&all->rows[i]);
     }
     free(all->rows);
     json_decref(all->ca_refusals);

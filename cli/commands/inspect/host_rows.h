@@ -32,6 +32,11 @@ struct host_row {
     char *json;    /* with -o json: the whole host */
 };
 
+/* For a user who may read only this record. The row has a state, a reason, notes, services and
+ * JSON, but no version. */
+struct host_row host_row_of_record(const struct host_record *host);
+void host_row_deinit(struct host_row *row);
+
 /* Begin with the first block. */
 struct host_rows {
     const char *pattern;   /* of names; NULL: all */

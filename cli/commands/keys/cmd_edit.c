@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 
 #include "changes.h"
+#include "denial.h"
 #include "file.h"
 #include "hint.h"
 #include "keys_commands.h"
@@ -187,6 +188,7 @@ static int run_edit(struct cli *cli, const struct args *args)
     int exit_code, r = selection_check_directory(x.selection, &e);
 
     r = r != 0 ? r : tree_store_read(&x.before, cli->rpc, x.selection, 0, &e);
+    r = denial_advise(cli, r, (struct denied_keys){x.selection, .writes = true}, &e);
     r = r != 0 || !x.selection.is_prefix ? r : tree_secrets_read(&x.secrets, cli->rpc, args, &e);
     r = r != 0 ? r : draft_write(&x, &e);
     if (r != 0) {

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "buf.h"
+#include "denial.h"
 #include "host_layers.h"
 #include "keys_commands.h"
 #include "selection.h"
@@ -280,6 +281,7 @@ static int run_get(struct cli *cli, const struct args *args)
     r = r != 0 ? r : host_layers_choose(cli->rpc, args, request, &e);
     if (r == 0) {
         r = read_keys(cli, TAKE_PTR(request), &reply, &e);
+        r = args_has(args, FLAG_AS_HOST) ? r : denial_advise_range(cli, r, args, false, &e);
     }
     if (r != 0) {
         return cmd_fail(r, &e);

@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "changes.h"
+#include "denial.h"
 #include "import_zookeeper.h"
 #include "keys_commands.h"
 #include "revision_raise.h"
@@ -14,6 +15,15 @@
 #include "tree_store.h"
 
 /* Leaves *ret alone without the flag. */
+/* `needed` also says whether the command will write the keys, so that a single grant is enough. */
+static int read_keys(struct tree *ret, const struct cli *cli, struct denied_keys needed,
+    int64_t revision, struct err *reterr)
+{
+    const int r = tree_store_read(ret, cli->rpc, needed.keys, revision, reterr);
+
+    return denial_advise(cli, r, needed, reterr);
+}
+
 static int read_revision(const struct args *args, enum flag_id id, int64_t *ret, struct err *reterr)
 {
     return args_has(args, id) ? revision_parse(args->values[id], ret, reterr) : 0;
@@ -84,7 +94,7 @@ static int run_export(struct cli *cli, const struct args *args)
 
     r = r != 0 ? r : read_format(cli, args, path, &format, &e);
     r = r != 0 ? r : read_revision(args, FLAG_REV, &revision, &e);
-    r = r != 0 ? r : tree_store_read(&t, cli->rpc, s, revision, &e);
+    r = r != 0 ? r : read_keys(&t, cli, (struct denied_keys){.keys = s}, revision, &e);
     r = r != 0 ? r : check_found(s, t.n, &e);
     r = r != 0 ? r : tree_secrets_read(&secrets, cli->rpc, args, &e);
     if (r == 0) {
@@ -147,7 +157,7 @@ static int run_import(struct cli *cli, const struct args *args)
                                            : "decree del --prefix deletes a tree");
     }
     r = r != 0 ? r : arrival_prepare_if_asked(&arrival, cli, args, &e);
-    r = r != 0 ? r : tree_store_read(&now, cli->rpc, s, 0, &e);
+    r = r != 0 ? r : read_keys(&now, cli, (struct denied_keys){s, .writes = true}, 0, &e);
     if (r == 0 && args_has(args, FLAG_PRUNE)) {
         r = tree_secrets_read(&secrets, cli->rpc, args, &e);
         tree_secrets_spare(&secrets, s, &now, &wanted);
@@ -207,12 +217,12 @@ static int run_diff(struct cli *cli, const struct args *args)
 
     r = r != 0 ? r : read_revision(args, FLAG_REV, &from, &e);
     r = r != 0 ? r : read_revision(args, FLAG_TO_REV, &to, &e);
-    r = r != 0 ? r : tree_store_read(&before, cli->rpc, s, from, &e);
+    r = r != 0 ? r : read_keys(&before, cli, (struct denied_keys){.keys = s}, from, &e);
     if (r == 0 && args_has(args, FLAG_TO_FILE)) {
         r = read_compared_file(&after, s, args->values[FLAG_TO_FILE], &e);
     } else if (r == 0) {
-        r = tree_store_read(
-            &after, cli->rpc, other, from == 0 && to == 0 ? before.revision : to, &e);
+        r = read_keys(&after, cli, (struct denied_keys){.keys = other},
+            from == 0 && to == 0 ? before.revision : to, &e);
         tree_forget_leases(&before);
         tree_forget_leases(&after);
     }
@@ -251,7 +261,7 @@ static int run_revert(struct cli *cli, const struct args *args)
             "For a version of the site, run decree rollback");
     }
     r = r != 0 ? r : arrival_prepare_if_asked(&arrival, cli, args, &e);
-    r = r != 0 ? r : tree_store_read(&then, cli->rpc, s, revision, &e);
+    r = r != 0 ? r : read_keys(&then, cli, (struct denied_keys){s, .writes = true}, revision, &e);
     r = r != 0 ? r : tree_store_read(&now, cli->rpc, s, 0, &e);
     r = r != 0 ? r : check_found(s, now.n + then.n, &e);
     if (r != 0) {

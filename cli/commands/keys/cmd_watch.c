@@ -13,6 +13,7 @@
 
 #include "alloc.h"
 #include "backoff.h"
+#include "denial.h"
 #include "file.h"
 #include "keys_commands.h"
 #include "table.h"
@@ -116,6 +117,7 @@ static int take_response(struct watch *w, const json_t *response, struct err *re
 
     if (v3_bool(response, "canceled")) {
         const char *reason = v3_text(response, "cancel_reason");
+        _cleanup_free_ char *shown = rpc_plain_error(reason);
 
         if (compacted != 0) {
             return err_set(reterr, V3_REFUSED,
@@ -125,7 +127,7 @@ static int take_response(struct watch *w, const json_t *response, struct err *re
                 compacted, compacted);
         }
         (void)err_set(reterr, V3_REFUSED, "the server ended the watch%s%s",
-            reason[0] != 0 ? ": " : "", reason);
+            reason[0] != 0 ? ": " : "", shown);
         reterr->cause = v3_error_code(reason);
         return V3_REFUSED;
     }
@@ -220,7 +222,8 @@ static int run_watch(struct cli *cli, const struct args *args)
     rpc_catch_interrupts(cli->rpc);
     r = watch_run(&w, &e);
     json_decref(w.request);
-    return r == RPC_INTERRUPTED ? EXIT_DONE : cmd_fail(r, &e);
+    return r == RPC_INTERRUPTED ? EXIT_DONE
+                                : cmd_fail(denial_advise_range(cli, r, args, false, &e), &e);
 }
 
 const struct command cmd_watch = {

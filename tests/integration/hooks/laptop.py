@@ -91,7 +91,7 @@ class Laptop(unittest.TestCase):
         self.assertLessEqual(len(block.splitlines()), 10)
         service, commands = textwrap.dedent(block).replace("/etc/app.conf", f"{self.home}/app.conf").split("\n\n")
         self.write({"conf.d/app.conf": service.replace("systemctl reload app", f"cp {self.home}/app.conf {self.home}/loaded"),
-                    "templates/app.tmpl": re.search("has the line: (.*)", service)[1], "migrate": "#!/bin/sh\ndecree locks migrate"})
+                    "templates/app.tmpl": re.search("has the line: (.*)", service)[1], "migrate": "#!/bin/sh\ndecree locks"})
         self.start()
         self.await_agent()
         self.assertRegex(self.type_in(f"set -e; chmod +x migrate\n{commands}"), r"migrate +holds")

@@ -27,7 +27,7 @@ class Runs(JobCase):
         self.assertRegex(said, "untested .*tick.service has had no successful run")
         next_ms = self.await_run(state="scheduled")["next_ms"]
         self.assertEqual(self.decree("jobs tick --run"), "100% billing\n")
-        self.assertIn("bad hunter2-hunter2", self.decree("jobs web.tick --run", 3))
+        self.assertRegex(self.decree("jobs web.tick --run", 3), r"bad hunter2-hunter2\n(.*\n)*.*has failed with 3\n\Z")
         web.run("systemctl start tick")
         self.assertEqual([(run["state"], run.get("next_ms")) for run in self.runs()], [("failed", next_ms), ("ok", None)])
         for words in "", "web1 tick":

@@ -144,7 +144,7 @@ class Packages(unittest.TestCase):
             c.run("decree del /web/greeting; decree put /own moved")
             *before, after = re.findall(r"^    (.*)", self.refused(c, agent, "has keys"), re.M)
             c.run("\n".join([*before, agent, agent, "decree status"]))
-            self.refused(c, "decree put /web/a 1", "its agent's permissions")
+            self.refused(c, "decree put /web/a 1", "this host may not write /web/a")
             for host in (b, c):
                 await_greeting(host, "joined")
                 # An upgrade, and then the units that a boot starts.

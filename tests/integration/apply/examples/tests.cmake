@@ -1,5 +1,6 @@
 decree_integration_test(five_hosts RELEASE programs TIMEOUT 1200)
 decree_integration_test(tutorial PLAIN programs TIMEOUT 900)
 set_property(TEST integration/tutorial APPEND PROPERTY ENVIRONMENT DECREE_RELEASE_BIN=${plain_bin})
+decree_integration_test(readme_hosts)
 decree_integration_test(real_programs RELEASE programs TIMEOUT 1200)
 decree_integration_test(example_roles LONG)

@@ -1,10 +1,9 @@
 """What a program or a script on a host gets: its variables, a lock, and the reason why its put waits."""
 
 import os
-import pathlib
 import unittest
 
-from cluster import decree, environment
+from cluster import decree
 from site_lab import REFUSED, SiteLab
 
 
@@ -21,13 +20,6 @@ class Programs(unittest.TestCase):
         done = decree("put", "/shop/a", "1", "--cacert", variables["DECREE_CACERT"], "--cert", variables["DECREE_CERT"],
                       "--key", variables["DECREE_KEY"], endpoints=variables["DECREE_ENDPOINTS"])
         self.assertEqual(done.returncode, 0, done.stderr)
-
-    def test_a_denied_lock_suggests_a_name_that_works(self):
-        conf, name = pathlib.Path(self.lab.folder, "decree.conf"), "_decree/locks/web.migrate"
-        conf.write_text(f"[agent]\nname = web1\nendpoints = {self.lab.store.url}\nstate-dir = {self.lab.agents[0].dir}/state\n", encoding="ascii")
-        on_host = environment(DECREE_CONFIG_FILE=str(conf), HOME=self.lab.folder)
-        self.assertIn(f"may use the name {name} instead", decree("lock", "migrate", "--", "true", env=on_host).stderr)
-        self.assertEqual(decree("lock", name, "--", "echo", "mine", env=on_host).stdout, "mine\n")
 
     @unittest.skipUnless(os.geteuid() == 0, "needs root")
     def test_a_lock_runs_its_command_as_another_user(self):

@@ -1,6 +1,7 @@
 decree_integration_test(short_commands)
 decree_integration_test(site_clusters)
 decree_python_test(integration/deployer_grants deployer_grants.Grants)
+decree_integration_test(denials)
 decree_integration_test(stops)
 decree_python_test(integration/readers readers.OwnStore)
 decree_python_test(integration/readers_on_etcd readers.Etcd)
