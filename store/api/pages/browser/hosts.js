@@ -118,7 +118,7 @@ async function judgeHosts(records, alive, hasDetails = false) {
   const newest = await newestChanges(hosts.flatMap(host => host.services.flatMap(partsOf)));
   for (const host of hosts) {
     for (const service of host.services) set(service, {state: serviceState(service, newest), counts: null, host});
-    host.revision = host.services.filter(s => s.from && !hasNewestFiles(s))
+    host.revision = host.services.filter(s => s.from && (host.pause || !hasNewestFiles(s)))
       .reduce((least, s) => Math.min(least, s.rendered), host.revision);
     const own = {paused: host.pause, held: pinRefuses(host)};
     const worst = STATES.find(state => own[state] || host.services.some(s => s.state === state)) ?? "ok";
