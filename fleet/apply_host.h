@@ -43,6 +43,7 @@ struct host_turn {
     /* When the command found the order to pause this host while it was at work; or 0. */
     uint64_t paused_ms;
     enum call_parting parting; /* which files the host had when it last answered */
+    enum call_restart restart; /* as in its last answer */
     bool works_again;          /* the host has rolled back, and its previous files have passed */
     bool has_baked;            /* the host has had the version for a whole bake */
     bool is_confirming;        /* the host has yet to answer the newest round of verification */

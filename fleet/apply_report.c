@@ -8,6 +8,8 @@ enum {
      * merged without their reasons. */
     ROWS_MAX = 500,
     REASON_BYTES_MAX = 400,
+    FURTHER_BYTES_MAX = 2000,
+    ALL_FURTHER_BYTES_MAX = 64 * 1024, /* of all rows together */
     NAMES_BYTES_MAX = 512 * 1024,
 };
 
@@ -26,6 +28,7 @@ struct apply_report apply_report_parse(struct arena *a, struct bytes text)
         .bake_ends_ms = field_count(json, "bake_ends_ms"),
         .error = field_text(a, json, "error"),
         .is_error_public = field_flag(json, "public_error"),
+        .public_cause = field_text(a, json, "public_cause"),
         .rows = arena_calloc(a, json_array_size(rows) + 1, sizeof(*r.rows))};
 
     for (size_t i = 0; i < json_array_size(rows); i++) {
@@ -41,6 +44,7 @@ struct apply_report apply_report_parse(struct arena *a, struct bytes text)
                 .result = (enum report_result)result,
                 .service = field_text(a, row, "service"),
                 .reason = field_text(a, row, "reason"),
+                .further_lines = field_text(a, row, "further_lines"),
                 .hosts = field_text(a, row, "hosts"),
                 .n_hosts = MIN(field_count(row, "count"), (int64_t)INT32_MAX)};
         }
@@ -109,6 +113,7 @@ static json_t *row_json(const struct report_row *row, json_t *hosts_consume)
     set_first_line(json, "zone", row->zone);
     set_first_line(json, "service", row->service);
     set_first_line(json, "reason", row->reason);
+    field_set_text(json, "further_lines", row->further_lines);
     return json;
 }
 
@@ -121,15 +126,20 @@ static json_t *report_json(const struct apply_report *r, json_t *rows_consume)
     field_set_count(json, "bake_ends_ms", r->bake_ends_ms);
     set_first_line(json, "error", r->error);
     field_set_flag(json, "public_error", r->is_error_public);
+    field_set_text(json, "public_cause", r->public_cause);
     return json;
 }
 
 char *apply_report_make_public(struct bytes text)
 {
     json_t *json = json_of_text(text);
+    const char *cause = json_string_value(json_object_get(json, "public_cause"));
 
     if (json_object_get(json, "error") != NULL && !field_flag(json, "public_error")) {
-        field_set_text(json, "error", "the command has ended with an error");
+        field_set_text(json, "error",
+            cause != nullptr
+                ? cause
+                : "the command has ended with an error, whose text needs the role _deploy");
     }
     return json != NULL ? json_take_text(json) : xstrdup("");
 }
@@ -174,12 +184,31 @@ static int by_all(const void *left, const void *right)
     return strcmp(a->hosts, b->hosts);
 }
 
-/* Merges the row at *next with the equal rows after it, and moves *next past them. *room is the
- * number of bytes left for names. */
-static json_t *merge_rows(
-    const struct report_row **next, const struct report_row *end, bool keeps_reasons, size_t *room)
+/* The bytes that are left for the remaining rows. */
+struct room {
+    size_t names, further_lines;
+};
+
+/* Returns the first whole lines of the text that fit. The caller frees them. */
+static char *take_lines(const char *text, struct room *room)
+{
+    size_t len = strlen(text);
+
+    if (len > MIN(room->further_lines, (size_t)FURTHER_BYTES_MAX)) {
+        const char *end = memrchr(text, '\n', MIN(room->further_lines, (size_t)FURTHER_BYTES_MAX));
+
+        len = end != nullptr ? (size_t)(end - text) : 0;
+    }
+    room->further_lines -= len;
+    return xstrndup(text, len);
+}
+
+/* Merges the row at *next with the equal rows after it, and moves *next past them. */
+static json_t *merge_rows(const struct report_row **next, const struct report_row *end,
+    bool keeps_reasons, struct room *room)
 {
     struct report_row merged = **next;
+    _cleanup_free_ char *further_lines = take_lines(or_empty(merged.further_lines), room);
     _cleanup_strbuf_ struct strbuf names = {0};
 
     for (merged.n_hosts = 0; *next < end && by_place(&merged, *next) == 0; (*next)++) {
@@ -188,14 +217,15 @@ static json_t *merge_rows(
         if (by_reason(&merged, *next) != 0 && keeps_reasons) {
             break;
         }
-        if (len <= *room || merged.n_hosts == 0) {
+        if (len <= room->names || merged.n_hosts == 0) {
             strbuf_printf(&names, "%s\n", (*next)->hosts);
-            *room -= MIN(*room, len);
+            room->names -= MIN(room->names, len);
         }
         merged.n_hosts++;
     }
+    merged.further_lines = further_lines;
     if (!keeps_reasons) {
-        merged.service = merged.reason = NULL;
+        merged.service = merged.reason = merged.further_lines = NULL;
     }
     return row_json(&merged, text_json(strbuf_cstr(&names)));
 }
@@ -204,7 +234,7 @@ char *apply_report_format(const struct apply_report *r)
 {
     _cleanup_free_ struct report_row *sorted = xcalloc(r->n_rows + 1, sizeof(*sorted));
     json_t *rows = json_array();
-    size_t room = NAMES_BYTES_MAX;
+    struct room room = {NAMES_BYTES_MAX, ALL_FURTHER_BYTES_MAX};
 
     for (size_t i = 0; i < r->n_rows; i++) {
         sorted[i] = r->rows[i];

@@ -37,6 +37,7 @@ struct report_row {
     const char *zone;
     enum report_result result;
     const char *service, *reason;
+    const char *further_lines; /* the output of a failed command after the line in `reason` */
     /* A name in each line. In a huge fleet, the list is cut, and n_hosts still counts all hosts. */
     const char *hosts;
     int64_t n_hosts;
@@ -44,10 +45,11 @@ struct report_row {
 
 struct apply_report {
     int64_t plan; /* the number of the plan, by which hosts find the output of their commands */
-    const char *phase;    /* the phase of a running apply, in words */
-    int64_t bake_ends_ms; /* since 1970; 0: there is no bake now */
-    const char *error;    /* why the apply has ended, unless a row says it */
-    bool is_error_public; /* `error` is a fixed text, and so quotes no file of the site */
+    const char *phase;        /* the phase of a running apply, in words */
+    int64_t bake_ends_ms;     /* since 1970; 0: there is no bake now */
+    const char *error;        /* why the apply has ended, unless a row says it */
+    bool is_error_public;     /* `error` is a fixed text, and so quotes no file of the site */
+    const char *public_cause; /* a fixed text that stands for any other `error` */
     struct report_row *rows;
     size_t n_rows;
 };
@@ -58,7 +60,7 @@ struct apply_report apply_report_parse(struct arena *a, struct bytes text);
  * same result are merged into one row. */
 char *apply_report_format(const struct apply_report *r);
 /* Returns a copy of the stored text for readers without access to the site. An error may quote a
- * file, and is then replaced by a fixed sentence. The caller frees the result. */
+ * file, and is then replaced by public_cause. The caller frees the result. */
 char *apply_report_make_public(struct bytes text);
 /* Returns the report as `decree site log` prints it in JSON. The caller owns the result. */
 json_t *apply_report_json(const struct apply_report *r);

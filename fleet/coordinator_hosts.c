@@ -697,6 +697,7 @@ void coordinator_take_answer(
         return;
     }
     h->turn.works_again = answer->works_again;
+    h->turn.restart = answer->restart;
     take_wait(h, answer, now_ms);
     if (h->turn.state == TURN_RETURNING) {
         take_while_returning(c, h, answer);

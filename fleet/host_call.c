@@ -9,6 +9,7 @@ const char *const call_result_names[CALL_RESULTS] = {
 
 static const char *const role_names[CALL_ROLES] = {"canary", "follower", "witness"};
 static const char *const parting_names[CALL_PARTINGS] = {"", "untouched", "passed", "unproven"};
+static const char *const restart_names[CALL_RESTARTS] = {"", "not-done", "done"};
 
 /* ---- calls ---- */
 
@@ -106,12 +107,14 @@ struct call_answer call_answer_parse(struct arena *a, struct bytes text)
     json_auto_t *json = json_of_text(text);
     const int result = names_find(call_result_names, CALL_RESULTS, field_text(a, json, "result"));
     const int parting = names_find(parting_names, CALL_PARTINGS, field_text(a, json, "parting"));
+    const int restart = names_find(restart_names, CALL_RESTARTS, field_text(a, json, "restart"));
 
     return (struct call_answer){.plan = field_count(json, "plan"),
         .turn = field_count(json, "turn"),
         .round = field_count(json, "round"),
         .result = result >= 0 ? (enum call_result)result : CALL_REFUSED,
         .parting = parting >= 0 ? (enum call_parting)parting : PARTING_UNPROVEN,
+        .restart = restart >= 0 ? (enum call_restart)restart : RESTART_UNKNOWN,
         .revision = field_count(json, "revision"),
         .service = field_text(a, json, "service"),
         .state = service_state_find(field_text(a, json, "state")),
@@ -148,6 +151,7 @@ char *call_answer_format(const struct call_answer *answer)
     field_set_text(json, "waits_for_url", answer->wait.url);
     if (answer->result > CALL_PASSED) {
         field_set_text(json, "parting", parting_names[answer->parting]);
+        field_set_text(json, "restart", restart_names[answer->restart]);
         field_set_flag(json, "unhealthy", answer->is_unhealthy);
         field_set_flag(json, "busy", answer->is_busy);
         field_set_flag(json, "works_again", answer->works_again);

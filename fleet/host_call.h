@@ -92,6 +92,14 @@ enum call_parting {
     CALL_PARTINGS
 };
 
+/* What has become of the command of a restart when the host gives its turn up. */
+enum call_restart {
+    RESTART_UNKNOWN,  /* the command still runs, or the agent does not say */
+    RESTART_NOT_DONE, /* the command has not begun, or has failed */
+    RESTART_DONE,
+    CALL_RESTARTS
+};
+
 enum { CALL_GAPS_MAX = 20 };
 
 /* A list of warnings, each about a service. For example, the new files have passed, but the program
@@ -114,7 +122,8 @@ struct call_answer {
     int64_t plan, turn, round;
     enum call_result result; /* an unknown result is a refusal */
     enum call_parting parting;
-    int64_t revision; /* the revision of the values in the new files */
+    enum call_restart restart; /* with a result beyond CALL_PASSED */
+    int64_t revision;          /* the revision of the values in the new files */
     /* The failed service; if it is "", the next three members are empty or concern the host. */
     const char *service;
     enum service_state state;

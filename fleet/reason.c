@@ -27,6 +27,20 @@ char *reason_sentence(const struct reason *r, const char *host)
                                           r->output_path, host != NULL ? host : "this host");
 }
 
+struct bytes reason_reported_output(const struct reason *r, struct bytes output)
+{
+    struct bytes rest = output;
+    int64_t n_lines = 0;
+
+    for (size_t i = 0; i < output.len && r->is_reported; i++) {
+        n_lines += output.data[i] == '\n';
+    }
+    for (int64_t i = r->n_added_lines; i < n_lines; i++) {
+        (void)bytes_cut(&rest, '\n');
+    }
+    return bytes_make(output.data, output.len - rest.len);
+}
+
 /* ---- stored sentences ---- */
 
 static char *keep(struct arena *a, struct bytes text)
@@ -101,6 +115,8 @@ struct reason reason_read(struct arena *a, const json_t *line, const char *name)
         .is_kept_edit = field_flag(line, "kept_edit"),
         .has_never_worked = field_flag(line, "never_worked"),
         .is_left_down = field_flag(line, "left_down"),
+        .is_reported = field_flag(line, "reported"),
+        .n_added_lines = field_count(line, "added_lines"),
         .is_host_defect = field_flag(line, "host_defect")};
 }
 
@@ -120,4 +136,6 @@ void reason_write(const struct reason *r, json_t *line, const char *name)
     field_set_flag(line, "never_worked", r->has_never_worked);
     field_set_flag(line, "left_down", r->is_left_down);
     field_set_flag(line, "host_defect", r->is_host_defect);
+    field_set_flag(line, "reported", r->is_reported);
+    field_set_count(line, "added_lines", r->is_reported ? r->n_added_lines : 0);
 }

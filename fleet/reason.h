@@ -19,12 +19,19 @@ struct reason {
     bool is_left_down;     /* the program has not worked since a failed apply */
     bool has_never_worked; /* the host keeps the service's first files, which have not passed yet */
     bool is_kept_edit;     /* the files differ only by edits that a change has kept or restored */
-    const char *unit;      /* the failed unit of systemd, or NULL; it is not written to the store */
+    /* With report_output, each reader may see the output of the command in an apply. But the host
+     * may have added lines to its end, from a file or a journal, which only a deployer may see. */
+    bool is_reported;
+    int64_t n_added_lines;
+    const char *unit; /* the failed unit of systemd, or NULL; it is not written to the store */
 };
 
 /* Returns the cause with the place of the command's output, which the caller frees. If `host` is
  * NULL, the sentence says "this host". */
 char *reason_sentence(const struct reason *r, const char *host);
+/* Returns the first lines of the command's output that each reader may see. Each line of `output`
+ * ends with a line break. */
+struct bytes reason_reported_output(const struct reason *r, struct bytes output);
 /* Returns the reason with the facts found in a sentence, since a host stores only the sentence
  * of a refusal. The texts lie in the arena. */
 struct reason reason_of_sentence(struct arena *a, const char *sentence);

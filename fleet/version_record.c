@@ -56,6 +56,8 @@ struct version_record version_record_parse(struct arena *a, struct bytes text)
         .undone_alone = field_count(json, "undone"),
         .after = field_count(json, "after"),
         .restarted = field_text(a, json, "restarted"),
+        .stopped_by = field_text(a, json, "stopped_by"),
+        .stopped_ms = field_count(json, "stopped_ms"),
         .is_resolved = field_flag(json, "resolved"),
         .is_spent = field_flag(json, "spent")};
 
@@ -104,6 +106,8 @@ static json_t *common_json(const struct version_record *v)
     field_set_texts(json, "failed", v->failed);
     if (v->number == 0) {
         field_set_text(json, "restarted", v->restarted);
+        field_set_text(json, "stopped_by", v->stopped_by);
+        field_set_count(json, "stopped_ms", v->stopped_ms);
         field_set_flag(json, "resolved", v->is_resolved);
         (void)json_object_update_new(json,
             json_pack("{s:I, s:s, s:b}", "after", (json_int_t)v->after, "outcome",
@@ -148,7 +152,7 @@ char *version_record_format_public(const struct version_record *v)
 {
     static const char *const fields[] = {"version", "after", "outcome", "time_ms", "user", "author",
         "signer", "commit", "uncommitted", "restarted", "left", "undone", "resolved", "spent",
-        "release", "message", "remark", "failed", "changes"};
+        "stopped_by", "stopped_ms", "release", "message", "remark", "failed", "changes"};
     json_auto_t *all = common_json(v);
     json_t *json = json_object();
 

@@ -74,6 +74,9 @@ struct version_record {
     bool is_spent;
     bool is_resolved;      /* the current version has been applied since, with success */
     const char *restarted; /* the service of `decree restart` */
+    /* The user whose rollback has ended this apply while it ran, and the time; or "" and 0. */
+    const char *stopped_by;
+    int64_t stopped_ms;
 };
 
 /* Returns the record in a stored text. An invalid text gives an empty record. */

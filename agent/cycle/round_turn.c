@@ -129,7 +129,8 @@ void round_on_go(struct round_step *s)
     }
     if (shown == SERVICE_QUEUED || shown == SERVICE_HELD) {
         c->status.waits_for.text[0] = '\0';
-        round_show(s, SERVICE_QUEUED, &(struct reason){.cause = "takes the change now"});
+        round_show(
+            s, SERVICE_QUEUED, &(struct reason){.cause = "next in line, and preparing its reload"});
     }
     a->turn = TURN_GIVEN;
     a->role = s->event->role;

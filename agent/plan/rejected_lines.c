@@ -114,10 +114,11 @@ static bool was_checked(const struct rejection *x, const struct rendered_file *f
     return !S_ISLNK(f->attrs.mode) && (c->kind != CHANGE_NONE || c->edit.kind != EDIT_PRESENT);
 }
 
-void rejected_lines_explain(const struct rejection *x, struct bytes output, struct strbuf *out)
+size_t rejected_lines_explain(const struct rejection *x, struct bytes output, struct strbuf *out)
 {
     _cleanup_(rendered_deinit) struct rendered traced = {0};
     _cleanup_(readset_deinit) struct readset reads = {0};
+    _cleanup_strbuf_ struct strbuf last_lines = {};
     struct render_source from = x->from;
     struct mention last = {0};
 
@@ -140,8 +141,14 @@ void rejected_lines_explain(const struct rejection *x, struct bytes output, stru
             (void)service_render(x->change->s, from, &reads, &traced, NULL);
         }
         again = find_file(&traced, m.file->dest);
-        line_quote_append(x->change->s, again != NULL ? again : m.file, m.line, out);
+        line_quote_append(x->change->s, again != NULL ? again : m.file, m.line,
+            x->change->s->reports_output ? &last_lines : out);
         last = m;
     }
     strbuf_append_bytes(out, output);
+    if (last_lines.len > 0 && out->data[out->len - 1] != '\n') {
+        strbuf_append_char(out, '\n');
+    }
+    strbuf_append_bytes(out, strbuf_bytes(&last_lines));
+    return count_lines(strbuf_bytes(&last_lines));
 }

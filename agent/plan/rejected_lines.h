@@ -14,7 +14,10 @@ struct rejection {
 };
 
 /* Appends the output, with each rejected line and its origin below the line that names it. The
- * result is not masked. */
-void rejected_lines_explain(const struct rejection *x, struct bytes output, struct strbuf *out);
+ * result is not masked.
+ *
+ * With report_output, users without access to files get the output too. So the added lines then
+ * come last, and the function returns their number. Otherwise it returns 0. */
+size_t rejected_lines_explain(const struct rejection *x, struct bytes output, struct strbuf *out);
 
 #endif

@@ -11,6 +11,7 @@
 #include "cycle.h"
 #include "drains.h"
 #include "feed.h"
+#include "host_call.h"
 #include "host_record.h"
 #include "marks.h"
 #include "mask.h"
@@ -191,6 +192,9 @@ bool runner_has_stale_units(const struct runner *r);
 bool runner_lacks_rights(const struct runner *r);
 /* Returns the keys that a signed service ignores at present; only the newest, if there are many. */
 struct texts runner_ignored_keys(const struct runner *r, struct arena *memory);
+/* Returns what has become of the command `restart` since runner_expect_restart. */
+enum call_restart runner_restart(const struct runner *r);
+void runner_expect_restart(struct runner *r);
 /* Returns whether the current, installed or next definition has a job and report_output. */
 bool runner_has_reporting_job(const struct runner *r);
 /* Adds the secrets among the newest, kept, refused and proposed values to the mask, since files

@@ -144,6 +144,7 @@ struct runner {
     struct finding config_error, no_trial;
     struct runner_shown shown;
     struct runner_times times;
+    enum call_restart restart;
 
     /* runner_definitions.c. The definitions are references, and all but the first two may be
      * NULL. */

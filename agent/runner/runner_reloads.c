@@ -161,6 +161,9 @@ static void on_reload(struct service_command *c)
 
     r->hook = key_memory_end(r->hook, c->ok && !c->found_stopped);
     r->reloads.took_ms += c->took_ms;
+    if (current(r)->command == &r->s->restart) {
+        r->restart = c->ok ? RESTART_DONE : RESTART_NOT_DONE;
+    }
     if (is_of_service(r, current(r)) && !c->found_stopped) {
         note_own_reload(r, c);
     }
@@ -342,6 +345,7 @@ static void choose_reloads(struct runner *r, const struct cycle_action *a)
     } else if (r->terms.policy.is_restart) {
         reloads_deinit(&r->reloads);
         LIST_ADD(r->reloads.list, r->reloads.n) = (struct reload){.command = &r->s->restart};
+        r->restart = RESTART_UNKNOWN;
     } else if (undone != NULL) {
         change_undo_add(undone, &r->job.change, a->is_back);
         reloads_choose(&r->reloads, undone, borrows_reload(r) ? undone->s : r->s, true);

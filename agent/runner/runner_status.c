@@ -151,6 +151,16 @@ struct texts runner_ignored_keys(const struct runner *r, struct arena *memory)
     return names;
 }
 
+enum call_restart runner_restart(const struct runner *r)
+{
+    return r->restart;
+}
+
+void runner_expect_restart(struct runner *r)
+{
+    r->restart = RESTART_NOT_DONE;
+}
+
 static bool has_reporting_job(const struct service *s)
 {
     for (size_t i = 0; s != NULL && s->reports_output && i < s->n_files; i++) {

@@ -30,6 +30,20 @@ static void describe_other_failure(struct late_gate *g)
     }
 }
 
+void late_gate_note_turn(struct late_gate *g, int64_t plan, const struct finding *why)
+{
+    if (finding_is_set(why) && service_state_has(why->state, TRAIT_REFUSAL)) {
+        g->failed_plan = plan;
+        g->failed_state = why->state;
+    }
+}
+
+static enum service_state state_after(const struct late_gate *g, const struct version_proof *proof)
+{
+    return proof->plan != 0 && proof->plan == g->failed_plan ? g->failed_state
+                                                             : SERVICE_VERIFY_FAILED;
+}
+
 /* When a new version is written, forgets the failure of the previous version. The new version
  * counts as failed only if its proof lists this host as failed. */
 static void see_version(struct late_gate *g)
@@ -47,7 +61,7 @@ static void see_version(struct late_gate *g)
     for (size_t i = 0; i < site->n; i++) {
         if (texts_have(site->proofs[i].failed, g->set->o->name) &&
             site->proofs[i].revision == r->revision) {
-            finding_setf(&r->failure, SERVICE_VERIFY_FAILED, NULL, KEEPS_FILES);
+            finding_setf(&r->failure, state_after(g, &site->proofs[i]), NULL, KEEPS_FILES);
         }
     }
     describe_other_failure(g);

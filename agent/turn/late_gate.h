@@ -18,6 +18,10 @@ struct late_gate {
     /* the status of the services that wait because another service has failed */
     struct finding other_failure;
     bool is_saved;
+    /* The plan and the state of the last failed turn in an apply. With --max-failures the version
+     * is written all the same, and its proof names only the host. */
+    int64_t failed_plan;
+    enum service_state failed_state;
 };
 
 /* Loads the saved record, if there is any. Call this after the services are first configured. */
@@ -39,6 +43,8 @@ void late_gate_waive(struct late_gate *g, struct service_entry *e);
 /* Records that the host has failed the version, with the store's values up to this revision. */
 void late_gate_fail(
     struct late_gate *g, const char *service, const struct finding *why, int64_t revision);
+/* Notes how the host has failed its turn in this plan. */
+void late_gate_note_turn(struct late_gate *g, int64_t plan, const struct finding *why);
 void late_gate_forget_failure(struct late_gate *g);
 /* Returns the kinds of the service's keys (bits of enum input_kind) that have changed since the
  * failure, and may correct it. */

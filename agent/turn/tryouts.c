@@ -81,8 +81,23 @@ struct tryout_service *tryouts_add(
     if (x == NULL) {
         x = tryout_service_new(h->set, s, role);
         list_add_tail(&h->all, &x->link);
+        runner_expect_restart(x->entry->runner);
     }
     return x;
+}
+
+enum call_restart tryouts_restart(const struct tryouts *h)
+{
+    tryouts_for_each(x, h)
+    {
+        if (x->machine.role == TRYOUT_RESTARTS) {
+            /* The tryout has released the runner by now. */
+            const struct service_entry *e = service_set_find(h->set, x->name);
+
+            return e != nullptr ? runner_restart(e->runner) : RESTART_UNKNOWN;
+        }
+    }
+    return RESTART_NOT_DONE;
 }
 
 void tryouts_prepare(struct tryouts *h, const struct host_call *call, const struct tree *fixed_keys)

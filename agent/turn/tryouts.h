@@ -77,6 +77,8 @@ bool tryouts_are_at_rest(const struct tryouts *h);
 uint64_t tryouts_settle_ms(const struct tryouts *h);
 /* Adds each working service whose drain was skipped to *ret, with the reason. */
 void tryouts_list_undrained(const struct tryouts *h, struct arena *a, struct call_gaps *ret);
+/* Returns what has become of the command of a restart; RESTART_NOT_DONE in any other turn. */
+enum call_restart tryouts_restart(const struct tryouts *h);
 /* Returns a service of the turn that takes the whole host out, or "". */
 const char *tryouts_drained_service(const struct tryouts *h);
 /* Adds to *ret the reasons why new files may not be in effect, such as an unproven reload. */

@@ -4,6 +4,7 @@
 
 #include "clock.h"
 #include "log.h"
+#include "place.h"
 #include "service_inputs.h"
 #include "unit_job.h"
 #include "why_keys.h"
@@ -45,10 +46,12 @@ static void on_journal(struct unit_journal *journal, struct bytes lines)
 {
     struct turn_failure *t = container_of(journal, struct turn_failure, journal);
     const struct service_set_listener *listener = &t->tryouts->set->listener;
+    const size_t n_lines = count_lines(strbuf_bytes(&t->output));
     _cleanup_mask_ struct mask mask = {0};
 
     fill_mask(t, &mask);
     unit_journal_append(&mask, lines, &t->output);
+    t->n_journal_lines = count_lines(strbuf_bytes(&t->output)) - n_lines;
     listener->on_step(listener->data);
 }
 

@@ -17,6 +17,7 @@ struct turn_failure {
     bool has_aftermath;     /* a service has not come back with its previous files */
     bool was_broken;        /* the failed service was failing before the turn too */
     struct strbuf output;
+    size_t n_journal_lines; /* the last lines of `output` */
 
     /* Private. */
     const struct tryouts *tryouts;

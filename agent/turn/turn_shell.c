@@ -195,6 +195,8 @@ static void add_failure(struct turn_shell *t, struct call_answer *a, struct strb
     a->service = f->service;
     a->state = f->finding.state;
     a->reason.cause = f->finding.reason.cause;
+    a->reason.is_reported = s != nullptr && s->reports_output;
+    a->reason.n_added_lines = (int64_t)f->n_journal_lines;
     a->is_unhealthy = f->was_broken;
     if (f->output.len > 0 && s != NULL) {
         (void)seal_close(t->link.call.seal_key, strbuf_bytes(&f->output), sealed);
@@ -224,6 +226,7 @@ static void answer(struct turn_shell *t)
     struct call_answer a = {.result = m->result,
         .round = m->round,
         .parting = m->parting,
+        .restart = t->link.call.is_restart ? tryouts_restart(&t->tryouts) : RESTART_UNKNOWN,
         .revision = t->now.revision,
         .state = feeds_of(t)->is_paused ? SERVICE_PAUSED : SERVICE_UNKNOWN,
         .reason.cause = m->cause,
@@ -317,6 +320,7 @@ static void finish(struct turn_shell *t)
     if (is_late(t)) {
         late_host_end(&t->late, t->now.result, &t->failure);
     } else {
+        late_gate_note_turn(&t->late.gate, call->plan, &t->failure.finding);
         call_link_end(&t->link);
     }
     turn_failure_end(&t->failure);

@@ -5,6 +5,7 @@
 #include "clock.h"
 #include "outcomes.h"
 #include "public_twins.h"
+#include "restart_fate.h"
 
 enum {
     DIFF_BYTES_MAX = 32 * 1024,
@@ -40,9 +41,42 @@ static void set_result(
     row->result = result;
     row->service = service;
     row->reason = reason;
+    row->further_lines = nullptr;
 }
 
 /* ---- the steps ---- */
+
+/* `report_output = yes` makes the output of a failed command public. The host has masked it. */
+static bool reports_output(const struct apply *a, const char *host, const char *service)
+{
+    return site_reports_output(&a->change.site, snapshot_groups_of(&a->store, host), service);
+}
+
+/* Returns the output of this failed check if it is public, or else "". */
+static const char *output_of_check(
+    const struct apply *a, const char *host, const struct plan_line *line, struct arena *memory)
+{
+    v3_for_each (row, json_object_get(a->result.plan, "outputs")) {
+        const bool is_of_line = strcmp(v3_text(row, "host"), host) == 0 &&
+            strcmp(v3_text(row, "service"), line->service) == 0;
+
+        if (is_of_line && reports_output(a, host, line->service)) {
+            const struct bytes output = bytes_str(v3_text(row, "output"));
+
+            return (const char *)arena_copy(memory, reason_reported_output(&line->reason, output))
+                .data;
+        }
+    }
+    return "";
+}
+
+static void add_check_output(struct report_row *row, const char *output)
+{
+    if (output[0] != '\0') {
+        row->reason = "the check has failed, and says:";
+        row->further_lines = output;
+    }
+}
 
 static void add_plan(const struct apply *a, struct results *all)
 {
@@ -63,6 +97,7 @@ static void add_plan(const struct apply *a, struct results *all)
                 (results[line->result] < row->result || row->result == REPORT_WAITING)) {
                 set_result(row, results[line->result], line->service,
                     results[line->result] != REPORT_SILENT ? line->reason.cause : NULL);
+                add_check_output(row, output_of_check(a, h->name, line, &all->memory));
             }
         }
     }
@@ -102,17 +137,37 @@ static void add_foreseen_waves(const struct apply *a, struct results *all)
     }
 }
 
-/* `report_output = yes` makes the output of a failed command public. The host has masked it. */
-static const char *reason_of(
-    const struct apply *a, const struct turn_row *turn, struct arena *memory)
+/* The first line of a public output has the exit status, and so becomes the reason. */
+static void add_failure(const struct apply *a, const struct turn_row *turn, struct results *all)
 {
-    const struct texts groups = snapshot_groups_of(&a->store, turn->host);
+    const bool has_output = turn->output[0] != '\0' && reports_output(a, turn->host, turn->service);
+    struct report_row *row = row_of(all, turn->host, STEP_WAVE);
+    struct bytes reported = bytes_make(turn->output, has_output ? turn->reported_len : 0);
     struct turn_row with_output = *turn;
 
-    if (turn->output[0] != '\0' && site_reports_output(&a->change.site, groups, turn->service)) {
-        with_output.reason = turn->output;
+    with_output.reason = has_output ? turn->output : turn->reason;
+    set_result(row, turn->shown, turn->service, turn_row_reason(&all->memory, &with_output));
+    (void)bytes_cut(&reported, '\n');
+    row->further_lines = (const char *)arena_copy(&all->memory, reported).data;
+}
+
+/* A host that is called off in a restart does not roll back: it has restarted, or it has not. */
+static void set_restart_result(struct report_row *row, const struct apply_host *h)
+{
+    switch (restart_fate_of(&h->turn)) {
+    case RESTART_FATE_VERIFIED:
+        set_result(row, REPORT_PASSED, nullptr, nullptr);
+        break;
+    case RESTART_FATE_UNVERIFIED:
+        set_result(row, REPORT_PASSED, nullptr, "it has restarted, but was not verified");
+        break;
+    case RESTART_FATE_UNKNOWN:
+        set_result(row, REPORT_SILENT, nullptr, "it may have restarted");
+        break;
+    case RESTART_FATE_NONE:
+        set_result(row, REPORT_UNTOUCHED, nullptr, nullptr);
+        break;
     }
-    return turn_row_reason(memory, &with_output);
 }
 
 static void add_turns(const struct apply *a, struct results *all)
@@ -132,14 +187,17 @@ static void add_turns(const struct apply *a, struct results *all)
         row->wave = h->wave_number != 0 ? h->wave_number : row->wave;
         row->wave = row->step == STEP_WAVE ? row->wave : 0;
         row->zone = row->wave != 0 ? h->zone : NULL;
-        set_result(row, result_of(h), NULL, NULL);
+        if (a->turns.rules.is_restart && h->turn.state == TURN_BACK) {
+            set_restart_result(row, h);
+        } else {
+            set_result(row, result_of(h), NULL, NULL);
+        }
     }
     for (const struct turn_row *turn = turns->all; turn < turns->all + turns->n; turn++) {
         const enum turn_state state = apply_host_named(a, turn->host)->turn.state;
 
         if ((state == TURN_FAILED || state == TURN_SKIPPED) && turn->shown < REPORT_WAITING) {
-            set_result(row_of(all, turn->host, STEP_WAVE), turn->shown, turn->service,
-                reason_of(a, turn, &all->memory));
+            add_failure(a, turn, all);
         }
     }
 }
@@ -225,7 +283,8 @@ static json_t *next_report(struct apply *a, bool is_running)
         .phase = is_running ? phase_of(&all, &a->turns) : NULL,
         .bake_ends_ms = is_running ? bake_end_of(a) : 0,
         .error = error_of(a),
-        .is_error_public = error_of(a) != a->result.error};
+        .is_error_public = error_of(a) != a->result.error,
+        .public_cause = a->result.public_cause};
     add_plan(a, &all);
     add_turns(a, &all);
     for (size_t i = 0; i < all.report.n_rows && !is_running; i++) {

@@ -1,7 +1,10 @@
 /* Scripts read the JSON of the result, so fields may be added, but never renamed or removed. */
 #include "apply_result.h"
 
+#include <errno.h>
+
 #include "colour.h"
+#include "commands.h"
 #include "hint.h"
 #include "progress.h"
 #include "table.h"
@@ -29,7 +32,7 @@ void apply_result_deinit(struct apply_result *r)
 {
     json_t *all[] = {r->files, r->values, r->rights, r->kept_services, r->given_up, r->untested,
         r->warnings, r->plan, r->arrival, r->revert, r->waves, r->unproven, r->gaps, r->closed_gaps,
-        r->unverified, r->troubles, r->messages, r->setups, r->stops, r->undrained};
+        r->unverified, r->troubles, r->messages, r->setups, r->stops, r->undrained, r->restart};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
@@ -201,6 +204,28 @@ void apply_result_set_error(struct apply_result *r, const char *text)
     r->error = xstrdup(text);
 }
 
+static const char *public_cause_of(int outcome, const struct err *error, bool has_stops)
+{
+    if (outcome == RPC_INTERRUPTED) {
+        return "the command was interrupted, as by Ctrl-C";
+    }
+    if (outcome == V3_REFUSED && error->cause == DECREE_EPERMISSION_DENIED) {
+        return "the user lacks a permission";
+    }
+    if (outcome == -EINVAL) {
+        return "the site or the command line has a mistake";
+    }
+    if (outcome == CMD_SAID_NO && has_stops) {
+        return "Decree has stopped the apply, since it could lose work or reveal a secret";
+    }
+    return nullptr;
+}
+
+void apply_result_set_cause(struct apply_result *r, int outcome, const struct err *error)
+{
+    r->public_cause = public_cause_of(outcome, error, json_array_size(r->stops) > 0);
+}
+
 json_t *apply_result_json(const struct apply_result *r)
 {
     json_t *json = json_pack("{s:b, s:b, s:O, s:O, s:O, s:O, s:O}", "changed", r->is_changed,
@@ -220,6 +245,9 @@ json_t *apply_result_json(const struct apply_result *r)
     }
     if (json_array_size(r->stops) > 0) {
         (void)json_object_set(json, "stops", r->stops);
+    }
+    if (r->restart != nullptr) {
+        (void)json_object_set(json, "restart", r->restart);
     }
     if (r->unverified != NULL) {
         (void)json_object_set(json, "unverified", r->unverified);

@@ -22,7 +22,8 @@ struct apply_result {
     int gate_status;
     int64_t expected_ms; /* the least duration of the apply; only set together with `waves` */
     char *error;
-    const char *signer; /* the signer of the written version, or NULL; borrowed */
+    const char *public_cause; /* a static text for `error` that quotes nothing; or NULL */
+    const char *signer;       /* the signer of the written version, or NULL; borrowed */
 
     /* The remaining members serve only the output. */
     json_t *files, *values, *rights, *kept_services, *given_up, *untested, *warnings; /* arrays */
@@ -39,6 +40,7 @@ struct apply_result {
     json_t *undrained;   /* as `gaps`; each host is true once it is printed */
     json_t *closed_gaps; /* its keys are the gaps that some host has disproved since */
     json_t *plan, *arrival, *revert, *waves, *troubles; /* each may be NULL */
+    json_t *restart; /* the hosts of `decree restart` by their fates; or NULL */
 };
 
 struct apply_result apply_result_make(bool is_json);
@@ -68,6 +70,8 @@ void apply_result_name_undrained(struct apply_result *r);
 /* Prints each line of the array as a note, and keeps them. */
 void apply_result_name_troubles(struct apply_result *r, json_t *lines_consume);
 void apply_result_set_error(struct apply_result *r, const char *text);
+/* Sets public_cause for a command that ends with this outcome and error. */
+void apply_result_set_cause(struct apply_result *r, int outcome, const struct err *error);
 
 /* Returns the whole result as JSON, which the caller owns. */
 json_t *apply_result_json(const struct apply_result *r);

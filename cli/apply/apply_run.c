@@ -63,6 +63,7 @@ static void revoke_rights(struct apply *a, bool is_current)
 
 static int fail(struct apply *a, int r)
 {
+    apply_result_set_cause(&a->result, r, &a->error);
     if (a->commit.is_unsure && (r == RPC_INTERRUPTED || r == V3_UNREACHABLE)) {
         r = err_set(&a->error, V3_UNREACHABLE,
             "the store has not answered the write, so version %" PRId64

@@ -106,7 +106,8 @@ static void on_result(void *data, const struct apply_host *h, enum turn_result r
         .service = answer->service,
         .reason = answer->reason.cause,
         .state = answer->state,
-        .output = output};
+        .output = output,
+        .reported_len = reason_reported_output(&answer->reason, bytes_str(output)).len};
 
     if (result == RESULT_GOING_BACK && a->commit.is_unsure) {
         return; /* if the version is written, the host keeps it */

@@ -22,7 +22,8 @@ struct turn_row {
     /* These say why the host has not passed. Each text may be "". */
     const char *service, *reason;
     enum service_state state;
-    const char *output; /* lines, safe for a terminal */
+    const char *output;  /* lines, safe for a terminal */
+    size_t reported_len; /* so many of its first bytes may go into the report of the apply */
 };
 
 /* Begin with {0}. */

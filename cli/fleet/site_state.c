@@ -68,6 +68,14 @@ static void take_report(struct site_state *s, struct site_entry *e, const json_t
     _cleanup_arena_ struct arena text = {0};
 
     e->report = apply_report_parse(&s->timeline.memory, value_of(&text, kv));
+    /* A killed command has left its last report, but calls no further host. */
+    for (size_t i = 0; i < e->report.n_rows && !e->is_running; i++) {
+        struct report_row *row = &e->report.rows[i];
+
+        if (e->record.outcome == VERSION_INTERRUPTED && row->result == REPORT_WAITING) {
+            row->result = REPORT_UNTOUCHED;
+        }
+    }
 }
 
 static int read_report(

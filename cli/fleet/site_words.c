@@ -125,6 +125,10 @@ char *site_entry_trouble(const struct site_entry *e)
     if (worst != NULL && worst->result == REPORT_FAILED) {
         return describe_failure(&e->report, worst);
     }
+    if (e->record.stopped_by[0] != '\0') {
+        return xasprintf("stopped by a rollback of %s at %s", e->record.stopped_by,
+            text_time((uint64_t)e->record.stopped_ms).text);
+    }
     return e->report.error[0] != '\0' ? xstrdup(e->report.error) : describe_absences(&e->report);
 }
 

@@ -7,8 +7,10 @@
 
 #include "clock.h"
 #include "commands.h"
+#include "outcomes.h"
 #include "plan_keys.h"
 #include "plan_rivals.h"
+#include "site_state.h"
 #include "user_name.h"
 #include "versions.h"
 
@@ -154,12 +156,19 @@ static int end_apply(
     struct plan_queue *q, struct rpc *rpc, const struct rival *plan, struct err *reterr)
 {
     const struct plan_question *question = &plan->question;
+    _cleanup_site_state_ struct site_state site = {.is_linearizable = true};
+    int r;
 
     q->has_ended_apply = true;
     q->has_ended_checks =
         question->has_calls && !question->is_revert && question->restart[0] == '\0';
     rival_name(plan, "ending and rolling back");
-    return delete_key(rpc, PLAN_OPEN, plan->lease, reterr);
+    (void)site_state_read(rpc, &site, nullptr); /* it serves only the note for other people */
+    r = delete_key(rpc, PLAN_OPEN, plan->lease, reterr);
+    if (r == 0 && site.timeline.running != nullptr && !site.is_public) {
+        unwritten_note_stop(rpc, site.timeline.running->record);
+    }
+    return r;
 }
 
 enum lease_state { LEASE_IS_RENEWED, LEASE_IS_SILENT, LEASE_HAS_ENDED };

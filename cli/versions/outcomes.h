@@ -25,6 +25,10 @@ void unwritten_take(struct versions *ret, const json_t *pairs);
 void unwritten_write(struct rpc *rpc, struct version_record record, json_t *further_consume);
 /* The same for a restart. */
 void restarts_write(struct rpc *rpc, struct version_record record, json_t *further_consume);
+/* Notes in the record of a running apply or restart that this user has ended it now. The ended
+ * command cannot do so: it does not know the user, and may be dead. `running.revision` is the
+ * mod_revision of the record, and nothing is written if the record has changed since. */
+void unwritten_note_stop(struct rpc *rpc, struct version_record running);
 /* This version has been applied again with success, so the last failure is history. The array
  * has further operations, which share the round trip. */
 void unwritten_resolve(struct rpc *rpc, int64_t version, json_t *further_consume);

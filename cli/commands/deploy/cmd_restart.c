@@ -8,6 +8,8 @@
 #include "deploy_commands.h"
 #include "outcomes.h"
 #include "plan_ask.h"
+#include "restart_fate.h"
+#include "table.h"
 
 /* ---- the service and its hosts ---- */
 
@@ -107,13 +109,53 @@ static int ask_hosts(struct apply *a, struct texts defining)
 
 /* ---- the result ---- */
 
-static size_t count_restarted(const struct apply *a)
+/* Returns the names of the hosts with a fate from `first` to `last`. The caller owns the array. */
+static json_t *list_hosts(const struct apply *a, enum restart_fate first, enum restart_fate last)
 {
-    size_t n = 0;
+    json_t *names = json_array();
 
-    host_table_for_each (h, a->turns.all) {
-        n += apply_host_changes(h) && h->turn.has_passed;
+    plan_hosts_for_each (asked, plan_answers_hosts(&a->answers)) {
+        const struct apply_host *h = apply_host_named(a, asked->name);
+        const bool takes_part = h != nullptr && apply_host_changes(h);
+        const enum restart_fate fate = takes_part ? restart_fate_of(&h->turn) : RESTART_FATE_NONE;
+
+        if (fate >= first && fate <= last) {
+            json_array_append_new(names, text_json(asked->name));
+        }
     }
+    return names;
+}
+
+/* The list is never cut, since the operator has to go on with these hosts. */
+static void name_hosts(struct apply *a, const char *field, const char *title)
+{
+    _cleanup_free_ char *names = cmd_join(json_object_get(a->result.restart, field), ", ");
+    _cleanup_free_ char *shown = text_escaped(bytes_str(names));
+
+    if (shown[0] != '\0') {
+        apply_say(a, "    %s: %s\n", title, shown);
+    }
+}
+
+/* Returns the number of the restarted hosts. */
+static size_t tell_fates(struct apply *a)
+{
+    size_t n;
+
+    a->result.restart = json_pack("{s:o, s:o, s:o, s:o}", "restarted",
+        list_hosts(a, RESTART_FATE_VERIFIED, RESTART_FATE_UNVERIFIED), "unverified",
+        list_hosts(a, RESTART_FATE_UNVERIFIED, RESTART_FATE_UNVERIFIED), "unknown",
+        list_hosts(a, RESTART_FATE_UNKNOWN, RESTART_FATE_UNKNOWN), "not_restarted",
+        list_hosts(a, RESTART_FATE_NONE, RESTART_FATE_NONE));
+    n = json_array_size(json_object_get(a->result.restart, "restarted"));
+    apply_say(a, "%s is restarted on %zu of %zu host%s.\n", a->options.restarted, n, a->answers.n,
+        a->answers.n == 1 ? "" : "s");
+    if (a->turns.stop != APPLY_GOES_ON) {
+        name_hosts(a, "restarted", "restarted");
+    }
+    name_hosts(a, "unverified", "restarted, but not verified");
+    name_hosts(a, "unknown", "may have restarted");
+    name_hosts(a, "not_restarted", "not restarted");
     return n;
 }
 
@@ -133,15 +175,12 @@ static void explain_stop(struct apply *a)
 
 static int conclude(struct apply *a)
 {
-    const size_t n = count_restarted(a);
-    const bool is_done = a->turns.stop == APPLY_GOES_ON && n > 0;
+    const bool has_stopped = a->turns.stop != APPLY_GOES_ON;
 
-    if (a->turns.stop != APPLY_GOES_ON) {
+    if (has_stopped) {
         explain_stop(a);
     }
-    apply_say(a, "%s is restarted on %zu of %zu host%s.\n", a->options.restarted, n, a->answers.n,
-        a->answers.n == 1 ? "" : "s");
-    return is_done ? EXIT_DONE : EXIT_HOST_REFUSED;
+    return tell_fates(a) > 0 && !has_stopped ? EXIT_DONE : EXIT_HOST_REFUSED;
 }
 
 /* ---- steps ---- */
@@ -162,6 +201,7 @@ static int read_site(struct apply *a)
 
 static int fail(struct apply *a, int r)
 {
+    apply_result_set_cause(&a->result, r, &a->error);
     if (r == RPC_INTERRUPTED) {
         r = err_set(&a->error, CMD_SAID_NO, "interrupted, so no further host restarts");
     }
@@ -186,6 +226,7 @@ static int restart_hosts(struct apply *a)
     r = apply_take_turns(a);
     open_plan_end(&a->plan);
     if (r != 0) {
+        (void)tell_fates(a);
         return fail(a, r);
     }
     code = conclude(a);

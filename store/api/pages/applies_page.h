@@ -9,7 +9,8 @@
 #include "exchange.h"
 #include "store.h"
 
-/* Whether the user may read the versions, or their public records. */
+/* Whether the user may read the versions, or their public records. Call it once login_prepare has
+ * returned true. */
 bool applies_page_is_permitted(struct exchange *ex);
 /* The reply answers stored_timeline_request. */
 void applies_page_send(struct exchange *ex, const struct txn_reply *reply);

@@ -150,6 +150,8 @@ static void applies(struct exchange *ex)
         not_found(ex);
     } else if (ranges == NULL) {
         page(ex, 431, text_type, "The request has too many headers.\n");
+    } else if (!login_prepare(ex)) { /* the next slice of this work follows in make_large */
+        list_add_tail(&pages_of(ex)->large, &ex->intake.link);
     } else if (!applies_page_is_permitted(ex)) {
         page(ex, 403, text_type, "This page needs the role " SITE_READ_ROLE ".\n");
     } else {

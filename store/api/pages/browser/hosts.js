@@ -88,6 +88,7 @@ function hasNewestFiles(s) {
 function hostOf({key, value, mod_revision}, hasDetails) {
   const head = recordOf(value.split("\n", 1)[0]), services = parseServices(value, hasDetails);
   return {name: key.slice(HOSTS.length), reportedAt: mod_revision, services, takesSite: head.takes_site === true, groups: textsOf(head.groups),
+    hasFailedVersion: head.failed_version === true,
     revision: integerOf(head.site_revision), pin: clip(textOf(head.pin)), hasUnpinnedGroups: head.unpinned_groups === true,
     pause: holdText("Paused", head.pause), absence: absenceText(head.drain),
     ...hasDetails && {release: clip(textOf(head.version)), address: clip(textOf(head.address)), labels: clip(textOf(head.labels))}};
@@ -146,7 +147,7 @@ async function readSilences(hosts) {
     const id = `${host.reportedAt} ${host.name}`;
     if (!silences.has(id)) {
       const [last] = await readJournal(only(ALIVE + host.name), 1).catch(() => []); // the hosts matter more than this time
-      silences.set(id, ["delete", "expire"].includes(last?.action) ? Number(last.time_ms ?? 0) : 0);
+      silences.set(id, ["delete", "expire", "revoke"].includes(last?.action) ? Number(last.time_ms ?? 0) : 0);
     }
     host.silentSince = silences.get(id);
   }));

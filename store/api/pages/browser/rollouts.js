@@ -97,7 +97,7 @@ $("question-cancel").onclick = () => $("question").close();
 
 // The role _read sees that hosts wait or refuse, but not the rollout behind it.
 function hiddenRolloutsNote(hosts) {
-  const isAffected = s => s.state === "refused" || ["queued", "held"].includes(s.condition);
+  const isAffected = s => !s.host.hasFailedVersion && (s.state === "refused" || ["queued", "held"].includes(s.condition));
   if (mayReadRollouts() || !hosts.some(host => host.state !== "silent" && host.services.some(isAffected))) return "";
   return h("p.note", "Hosts wait for a change, or refuse it. You may not read the rollouts of puts: that needs a role that reads ",
     h("code", ROLLOUTS + "/"), ". Root sees their keys with ", h("code", "decree rollout"), ".");

@@ -51,9 +51,18 @@ class Restarts(CanaryCase):
         self.assertIn("nothing is restarted", lab.run("restart", "app", code=REFUSED))
         self.assertEqual(self.steps(), ("", 0))
         pathlib.Path(lab.folder, "d/app").write_text("a good edit\n")
-        self.assertRegex(lab.run("restart", "app", code=REFUSED), r"(?s)b: app: verify-failed.*restarted on 1 of 4")
+        self.assertRegex(lab.run("restart", "app", code=REFUSED), r"(?s)b: app: verify-failed.*restarted on 2 of 4 hosts.\n"
+                         r" +restarted: a, b\n +restarted, but not verified: b\n +not restarted: c, d\n")
         self.assertEqual((self.steps(), lab.files()[3]), (("ab", 1), "a good edit"))
         self.assertRegex(lab.run("site", "log"), r"failed .* restart of app")
+
+    def test_a_host_that_is_called_off_counts_if_it_has_restarted(self):
+        lab = self.lab
+        self.begin("abcd", more="rollout = 2", during=(
+            f"cd {lab.folder}; case {{{{.host}}}} in b) until grep -q +c steps; do sleep 0.1; done; exit 1;; c) sleep 2;; esac"))
+        hosts = json.loads(lab.run("restart", "app", "-o", "json", code=REFUSED))["restart"]
+        self.assertEqual((hosts["restarted"], hosts["unknown"], hosts["not_restarted"]), (["a", "c"], [], ["b", "d"]))
+        self.assertNotIn("rolled back", lab.run("hosts", "show", "a") + lab.run("hosts", "show", "c"))
 
     def test_a_file_that_is_switched_off_needs_no_check(self):
         lab = self.lab
