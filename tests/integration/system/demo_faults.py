@@ -95,6 +95,7 @@ class Tour(unittest.TestCase):
         said = "".join(lines)
         self.assertLess(len(lines), 75, said)
         self.assertRegex(said, r"(?s)The plan has failed.*canary +web[12]: passed.*failed +web3")
+        self.assertRegex(said, r"web1, web2, web3 +nginx +failed\n")
         (_, command, output), = transcript("README.md", r"\$")
         as_in_readme = re.sub(r"(?m)^   ", "", said).replace("canary   web2", "canary   web1")
         self.assertTrue(matches(f"…\n$ {command}\n{output}…", as_in_readme), said)

@@ -48,6 +48,17 @@ class OptIn(EtcdCase):
         self.assertIn("role root", lab.run("site", "enable", "--yes", user=app, code=DENIED))
         self.assertEqual(lab.versions(), [1])
 
+    def test_the_grant_of_a_group_outlasts_an_apply(self):
+        lab = self.begin()
+        lab.join("a")
+        lab.apply()
+        lab.root("hosts", "grant", "--group", "web", "/app/")
+        granted = lab.root("role", "get", "_group:web")
+        self.assertIn(f"{PROPOSED}/app/", granted)
+        lab.write({"values.yaml": "web: {a: two}\n"})
+        lab.apply()
+        self.assertEqual(lab.root("role", "get", "_group:web"), granted)
+
     def test_it_lists_a_host_that_reads_proposals_for_keys_which_it_has_lost(self):
         lab = self.begin()
         lab.root("hosts", "add", "a")

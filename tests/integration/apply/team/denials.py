@@ -76,6 +76,9 @@ class Denials(unittest.TestCase):
         login = self.login_of(lab.join("web2")[0])
         self.assertEqual(decree("get", "--raw", "/app/workers", env=login).stdout, "8")
         self.denial(login, "get /web/a")
+        for keys in "/app", "--prefix /app/", "--prefix _decree/rollouts/app/", "--prefix _decree/turns/app/":
+            lab.root("role", "revoke-permission", "_group:web", *keys.split())
+        self.assertNotIn("/app", lab.root("role", "get", "_group:web"))
 
     def test_a_deployer_gets_a_login_before_the_first_host_joins(self):
         lab = self.lab

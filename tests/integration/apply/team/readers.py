@@ -105,7 +105,8 @@ class OnBothStores:
         for words in (["plan", lab.site, "--yes"], ["apply", lab.site, "--yes"], ["rollback", "1"], ["restart", "app"], ["pause", "a", "-m", "x"],
                       ["site", "freeze", "-m", "x"], ["site", "export", f"{lab.folder}/out"], ["put", "/web/a", "x"], ["get", "/web/a"],
                       ["plan", "put", "/web/a", "x"], ["del", "_decree/plan/open"], ["user", "list"]):
-            self.assertRegex(lab.run(*map(str, words), user=reader, code=DENIED), "role (root or )?_deploy|role root", words)
+            self.assertRegex(lab.run(*map(str, words), user=reader, code=DENIED),
+                             "role (root or )?_deploy|role root|role grant-permission \\w+ read(write)? (--prefix )?/web/", words)
         self.assertFalse(pathlib.Path(lab.folder, "ran").exists())
 
     def test_versions_without_a_public_record_get_one_with_the_role(self):
