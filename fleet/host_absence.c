@@ -4,7 +4,7 @@
 #include "macros.h"
 
 static const char *const state_names[ABSENCE_STATES] = {"", "waiting", "out"};
-const char *const host_absence_causes[ABSENCE_CAUSES] = {"change", "new", "health"};
+const char *const host_absence_causes[ABSENCE_CAUSES] = {"change", "new", "health", "maintenance"};
 
 void host_absence_write(const struct host_absence *absence, json_t *head)
 {

@@ -12,7 +12,13 @@ enum absence_state {
     ABSENCE_STATES
 };
 
-enum absence_cause { ABSENT_FOR_CHANGE, ABSENT_AS_NEW_HOST, ABSENT_BY_HEALTH_URL, ABSENCE_CAUSES };
+enum absence_cause {
+    ABSENT_FOR_CHANGE,
+    ABSENT_AS_NEW_HOST,
+    ABSENT_BY_HEALTH_URL,
+    ABSENT_FOR_MAINTENANCE,
+    ABSENCE_CAUSES
+};
 extern const char *const host_absence_causes[ABSENCE_CAUSES];
 
 struct host_absence {

@@ -98,6 +98,8 @@ bool host_head_parse(struct arena *a, struct bytes line, struct host_head *ret)
         .pause = operator_hold_read(a, json_object_get(json, "pause")),
         .has_failed_version = field_flag(json, "failed_version"),
         .is_pausing = field_flag(json, "pausing"),
+        .reboot = reboot_status_read(a, json_object_get(json, "reboot")),
+        .last_boot = reboot_status_read(a, json_object_get(json, "last_boot")),
         .absence = host_absence_read(a, json),
         .drain_gap = drain_gap_read(a, json),
         .setup = read_setup(a, json_object_get(json, "setup")),

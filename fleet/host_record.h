@@ -14,6 +14,7 @@
 #include "operator_hold.h"
 #include "pin.h"
 #include "reason.h"
+#include "reboot_record.h"
 #include "service_state.h"
 #include "update_counts.h"
 
@@ -112,7 +113,8 @@ struct host_head {
     bool has_failed_version;
     /* The last order to pause or unpause; is_set is false once the pause has expired. */
     struct operator_hold pause;
-    bool is_pausing; /* the host is paused, but a reload or a rollback is still under way */
+    bool is_pausing; /* a reload, a rollback or a drain still delays this order */
+    struct reboot_status reboot, last_boot; /* as in struct reboot_state */
     struct host_absence absence;
     struct drain_gap drain_gap;
     struct host_setup setup;

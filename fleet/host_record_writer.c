@@ -69,6 +69,8 @@ static json_t *head_json(const struct host_head *h, json_t *states_consume)
     field_set_flag(head, "unpinned_groups", h->has_unpinned_groups);
     field_set_flag(head, "failed_version", h->has_failed_version);
     field_set_flag(head, "pausing", h->is_pausing);
+    reboot_status_write(&h->reboot, head, "reboot");
+    reboot_status_write(&h->last_boot, head, "last_boot");
     host_absence_write(&h->absence, head);
     drain_gap_write(&h->drain_gap, head);
     field_set_texts(head, "left_setups", h->left_setups);

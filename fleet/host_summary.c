@@ -155,9 +155,17 @@ static bool is_at_rest(const struct host_head *head, struct bytes record)
     if (head->pause.is_set || head->absence.state != ABSENCE_NONE) {
         return false;
     }
-    /* A reader puts a host's name back only into the lines of its services. */
-    if (strstr(head->drain_gap.reason, own_path) != NULL) {
+    if (reboot_is_under_way(&head->reboot)) {
         return false;
+    }
+    /* A reader puts a host's name back only into the lines of its services. */
+    const char *const texts[] = {head->drain_gap.reason, head->reboot.reason, head->reboot.detail,
+        head->reboot.gap, head->last_boot.reason, head->last_boot.detail, head->last_boot.gap};
+
+    for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
+        if (strstr(texts[i], own_path) != NULL) {
+            return false;
+        }
     }
     if (host_count_in(head, SERVICE_OK) != host_count_services(head)) {
         return false;

@@ -20,6 +20,9 @@ struct operator_hold operator_hold_read(struct arena *a, const json_t *json)
     return (struct operator_hold){.since_ms = field_count(json, "since_ms"),
         .is_set = field_flag(json, "active"),
         .until_ms = field_count(json, "until_ms"),
+        .drains = field_flag(json, "drain"),
+        .is_forced = field_flag(json, "forced"),
+        .trouble = field_text(a, json, "trouble"),
         .by = read_text(a, json, "by"),
         .reason = read_text(a, json, "reason"),
         .user = read_text(a, json, "user")};
@@ -38,6 +41,9 @@ json_t *operator_hold_json(const struct operator_hold *h)
         json_pack("{s:b, s:I}", "active", h->is_set, "since_ms", (json_int_t)h->since_ms);
 
     field_set_count(json, "until_ms", h->until_ms);
+    field_set_flag(json, "drain", h->drains);
+    field_set_flag(json, "forced", h->is_forced);
+    field_set_text(json, "trouble", h->trouble);
     field_set_text(json, "by", h->by);
     field_set_text(json, "user", h->user);
     field_set_text(json, "reason", h->reason);

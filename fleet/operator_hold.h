@@ -16,6 +16,13 @@ struct operator_hold {
     const char *by, *reason;
     /* The name under which the store has authenticated `by`; NULL or "" if it is unknown. */
     const char *user;
+
+    /* Only a pause has these members. */
+    bool drains;    /* the host also stays out of its balancers */
+    bool is_forced; /* the order ends such a drain without a test of the services */
+    /* The agent sets this text, which may be NULL. In an order that drains, it says why visitors
+     * may still reach the host. Otherwise it says why the drain was refused, or has not ended. */
+    const char *trouble;
 };
 
 /* These return the order, with its texts in the arena. Invalid input gives an unset order. */

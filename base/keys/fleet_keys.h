@@ -89,5 +89,7 @@ static inline bool fleet_grant_is_wide(const char *prefix)
 
 /* No key, but a file on each host: it exists while a drain takes the whole host out. */
 #define FLEET_DRAIN_FILE "/run/decree/drained"
+/* Likewise: each running job has a shared lock on it, and a reboot takes it exclusively. */
+#define FLEET_JOBS_FILE "/run/decree/jobs.lock"
 
 #endif

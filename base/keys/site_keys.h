@@ -21,6 +21,7 @@
  *     SITE_GROUPS GROUP SITE_SIGNED    the statement of a signed site (statement.h), in every group
  *     SITE_GROUPS GROUP SITE_SIGNERS SERIAL   likewise, each statement that has set the signers
  *     SITE_GROUPS GROUP SITE_PAUSE HOST       an order of `decree pause`, until the host has it
+ *     SITE_GROUPS GROUP SITE_REBOOT HOST      an order of `decree reboot`, with the command's lease
  *     SITE_GROUPS GROUP SITE_PROPOSED …       the same for the open plan, with its lease
  *     SITE_FREEZE                      the order of `decree site freeze`
  *     SITE_VERSIONS …                  the last versions, with the values of all groups and hosts
@@ -61,6 +62,7 @@
 #define SITE_SIGNERS_END "/signers0"
 #define SITE_SIGNERS_ENTRY SITE_SIGNERS "%019" PRId64
 #define SITE_PAUSE "/pause/"
+#define SITE_REBOOT "/reboot/"
 #define SITE_PROPOSED "/proposed/"
 #define SITE_GIVEN_UP ".given-up" /* a file in a bundle: agent/config/given_up.h */
 #define SITE_LISTS ".values/"     /* further files in the bundle of a signed site: value_list.h */
