@@ -1,4 +1,4 @@
-set(layers files records pages config rollout health cycle render site source change drain runner report plan turn .)
+set(layers files records pages config rollout health cycle render site source change drain runner report plan turn maintenance .)
 
 # Also for decreed-trial, a small program that starts quickly.
 decree_library(trial
@@ -64,6 +64,8 @@ decree_library(agent
         turn/call_link.c turn/tryout_service.c turn/tryout.c turn/tryouts.c turn/key_view.c turn/late_gate.c
         turn/late_host.c turn/late_record.c turn/late_rules.c turn/late_slot.c turn/leftovers.c
         turn/plan_desk.c turn/turn_failure.c turn/turn_proposal.c plan/proposal_rules.c turn/turn_shell.c
+        maintenance/lasting_drain.c maintenance/live_checks.c maintenance/maintenance.c maintenance/maintenance_rules.c
+        maintenance/reboot_link.c maintenance/service_tests.c
         agent_life.c readiness.c signals.c
     LIBS decree_notify decree_pin_file decree_render
     PRIVATE_LIBS decree_cert)
@@ -78,6 +80,7 @@ endif()
 decree_unit_test(check_warnings LIBS decree_agent)
 decree_unit_test(cycle_scenarios LIBS decree_agent)
 decree_unit_test(file_access LIBS decree_agent)
+decree_unit_test(maintenance_rules LIBS decree_agent)
 decree_unit_test(mask LIBS decree_agent)
 decree_unit_test(monitor LIBS decree_agent)
 decree_unit_test(pace LIBS decree_agent)

@@ -9,11 +9,13 @@
 
 #include "change_end.h"
 #include "drain_file.h"
+#include "file.h"
 #include "host_pause.h"
 #include "host_status.h"
 #include "job_publisher.h"
 #include "job_reporter.h"
 #include "log.h"
+#include "maintenance.h"
 #include "notify.h"
 #include "old_records.h"
 #include "plan_desk.h"
@@ -38,13 +40,15 @@ struct agent {
     struct state_dir dir;
     struct host_pause pause;
     struct source *source;
-    struct service_set services; /* the agent owns the parts in its runner_env */
-    struct program *program;     /* of exec mode, or NULL */
-    struct reporter *reporter;   /* NULL with --once, and without a store */
-    struct plan_desk *plans;     /* likewise */
-    struct job_reporter *jobs;   /* likewise, and from the stop on */
-    struct job_publisher *runs;  /* with `jobs` */
-    uint64_t stop_at_ms;         /* on the loop's clock; 0 unless a stop waits for a test */
+    struct service_set services;     /* the agent owns the parts in its runner_env */
+    struct program *program;         /* of exec mode, or NULL */
+    struct reporter *reporter;       /* NULL with --once, and without a store */
+    struct plan_desk *plans;         /* likewise */
+    struct job_reporter *jobs;       /* likewise, and from the stop on */
+    struct job_publisher *runs;      /* with `jobs` */
+    struct maintenance *maintenance; /* with `plans`, if the host has a file for drains */
+    bool is_displaced;               /* as in struct standing; also before the first standing */
+    uint64_t stop_at_ms;             /* on the loop's clock; 0 unless a stop waits for a test */
     enum absence_state reported_absence;
     int exit_code;
 };
@@ -85,6 +89,7 @@ static void stop(struct agent *a)
     (void)uv_timer_start(&a->timer, on_stop_limit, AGENT_STOP_MS, 0);
     (void)uv_timer_stop(&a->interval_timer);
     host_pause_stop(&a->pause);
+    maintenance_stop(a->maintenance);
     drains_stop(a->services.runners.drains);
     a->jobs = job_reporter_free(a->jobs);
     a->runs = job_publisher_free(a->runs);
@@ -327,28 +332,57 @@ static void on_interval(uv_timer_t *timer)
     (void)source_reload(((struct agent *)timer->data)->source, FEED_LOOK);
 }
 
-/* ---- pauses ---- */
+/* ---- pauses and maintenance ---- */
 
-static void on_pause_order(void *data, const struct operator_hold *order)
+static void on_orders(void *data, const struct host_orders *orders)
 {
-    host_pause_offer(&((struct agent *)data)->pause, order);
+    struct agent *a = data;
+
+    host_pause_offer(&a->pause, &orders->pause);
+    maintenance_offer_reboot(a->maintenance, orders->reboot_group, orders->reboot_ms);
+}
+
+/* Applies skip a paused host, so a host that is about to reboot shows a pause too. */
+static struct operator_hold shown_pause(const struct agent *a)
+{
+    const struct operator_hold of_reboot = maintenance_hold(a->maintenance);
+
+    return of_reboot.is_set && !a->pause.order.is_set ? of_reboot : a->pause.order;
+}
+
+static void pause_announcer(const struct agent *a)
+{
+    announcer_pause(a->services.runners.announcer,
+        a->is_displaced || maintenance_hides_instances(a->maintenance));
+}
+
+static void take_pause(struct agent *a)
+{
+    source_pause(a->source, shown_pause(a).is_set);
+    plan_desk_wake(a->plans);
+    on_status(a, true);
+}
+
+static void on_maintenance_news(void *data)
+{
+    pause_announcer(data);
+    take_pause(data);
 }
 
 static void on_pause_change(struct host_pause *p)
 {
     struct agent *a = container_of(p, struct agent, pause);
 
-    source_pause(a->source, p->order.is_set);
-    plan_desk_wake(a->plans);
+    maintenance_wake(a->maintenance);
+    take_pause(a);
     if (a->o->once && p->order.is_set && a->state == AGENT_RUNNING) {
         fail(a);
     }
-    on_status(a, true);
 }
 
-static bool is_at_rest(struct host_pause *p)
+static bool is_at_rest(void *data)
 {
-    const struct agent *a = container_of(p, struct agent, pause);
+    const struct agent *a = data;
     bool ret = !plan_desk_is_busy(a->plans);
 
     service_set_for_each (e, &a->services) {
@@ -357,9 +391,20 @@ static bool is_at_rest(struct host_pause *p)
     return ret;
 }
 
+static bool is_pause_at_rest(struct host_pause *p)
+{
+    return is_at_rest(container_of(p, struct agent, pause));
+}
+
+static enum pause_drain judge_drain(struct host_pause *p, const char **ret_trouble)
+{
+    return maintenance_judge_pause(container_of(p, struct agent, pause)->maintenance, ret_trouble);
+}
+
 static int load_pause(struct agent *a, struct err *reterr)
 {
-    a->pause = (struct host_pause){&a->dir, on_pause_change, .is_at_rest = is_at_rest};
+    a->pause = (struct host_pause){
+        &a->dir, on_pause_change, .is_at_rest = is_pause_at_rest, .judge_drain = judge_drain};
     host_pause_load(&a->pause);
     if (a->o->once && a->pause.order.is_set) {
         return err_set(reterr, -EBUSY, "this host is paused; decree unpause ends that");
@@ -394,7 +439,7 @@ static void init_handles(struct agent *a)
 {
     static const struct program_handler program_handler = {is_changing, on_program_end};
     static const struct source_handler source_handler = {
-        on_config, is_rare, on_settled, on_loaded, on_plan, on_pause_order, installed_values};
+        on_config, is_rare, on_settled, on_loaded, on_plan, on_orders, installed_values};
 
     if (uv_loop_init(&a->loop) < 0) {
         decree_fatal("no event loop can be made");
@@ -414,15 +459,17 @@ static void init_handles(struct agent *a)
 /* Instances bear the first name. A lost lease of the host does not concern them. */
 static void on_standing(void *data, struct standing standing)
 {
-    const struct runner_env *env = &((struct agent *)data)->services.runners;
+    struct agent *a = data;
+    const struct runner_env *env = &a->services.runners;
 
-    plan_desk_set_standing(((struct agent *)data)->plans, standing);
+    plan_desk_set_standing(a->plans, standing);
     rollouts_set_host(env->rollouts, standing.name, standing.lease, standing.is_displaced);
     if (drains_host(env->drains) != nullptr) {
         host_drain_set_host(drains_host(env->drains), standing.name, standing.lease);
     }
     if (standing.name != NULL || standing.is_displaced) {
-        announcer_pause(env->announcer, standing.is_displaced);
+        a->is_displaced = standing.is_displaced;
+        pause_announcer(a);
     }
 }
 
@@ -440,8 +487,12 @@ static char *describe_host(void *data, const char *name)
 {
     struct agent *a = data;
 
+    const struct host_orders_status orders = {.pause = shown_pause(a),
+        .is_pausing = a->pause.is_pausing,
+        .reboot = maintenance_reboot(a->maintenance)};
+
     a->reported_absence = drains_absence(a->services.runners.drains).state;
-    return host_status_describe(&a->services, &a->pause, name);
+    return host_status_describe(&a->services, &orders, name);
 }
 
 static bool is_in_turn(void *data)
@@ -454,7 +505,9 @@ static bool is_well(void *data)
     const struct agent *a = data;
 
     /* An operator must see at once that the host has left its balancers, or has returned. */
-    if (a->pause.order.is_set || has_unreported_absence(a)) {
+    const struct reboot_status reboot = maintenance_reboot(a->maintenance).status;
+
+    if (a->pause.order.is_set || has_unreported_absence(a) || reboot_is_under_way(&reboot)) {
         return false;
     }
     service_set_for_each (e, &a->services) {
@@ -496,7 +549,8 @@ static void start_services(struct agent *a)
     if (!o->once && agent_uses_store(o)) {
         a->reporter = reporter_new(&a->loop, client, o->name, &reporter_handler, a);
         env->announcer = announcer_new(&a->loop, client, o->name, o->address);
-        announcer_pause(env->announcer, true);
+        a->is_displaced = true;
+        pause_announcer(a);
         announcer_tell_failures(env->announcer, service_set_doubt, &a->services);
         const struct host_drain_env drain_env = service_drains_env(&a->services);
 
@@ -512,13 +566,18 @@ static void start_services(struct agent *a)
         a->runs = job_publisher_new(&a->services, &a->dir, o->name);
         a->plans = plan_desk_new(&a->services, a->reporter);
     }
+    if (drains_host(env->drains) != nullptr) {
+        a->maintenance = maintenance_new(&(struct maintenance_env){
+            &a->services, &a->pause, is_in_turn, is_at_rest, on_maintenance_news, a});
+    }
 }
 
 static int open_state(struct agent *a, struct err *reterr)
 {
     int rc = state_dir_open(&a->dir, reterr);
 
-    if (rc == 0 && !a->o->once) { /* the lock of the directory shows that no other agent drains */
+    /* The lock of the directory shows that no other agent drains. */
+    if (rc == 0 && !a->o->once && !file_exists(a->dir.path, STATE_DRAINED)) {
         drain_file_remove(a->o->drain_file);
     }
     state_queue_open(&a->dir, &a->loop);
@@ -635,6 +694,7 @@ static void close_handles(struct agent *a)
     uv_close((uv_handle_t *)&a->timer, NULL);
     uv_close((uv_handle_t *)&a->look_timer, NULL);
     uv_close((uv_handle_t *)&a->interval_timer, NULL);
+    a->maintenance = maintenance_free(a->maintenance);
     a->jobs = job_reporter_free(a->jobs);
     a->runs = job_publisher_free(a->runs);
     plan_desk_close(a->plans);

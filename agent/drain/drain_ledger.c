@@ -69,10 +69,14 @@ struct host_claim drain_ledger_host_claim(const struct drain_ledger *l, const ch
     for (size_t i = 0; i < l->n_claims; i++) {
         const struct host_claim *one = &l->claims[i].host;
 
-        if (one->exists && !all.exists) {
+        if (!one->exists) {
+            continue;
+        }
+        if (!all.exists || all.is_maintenance) {
             *ret_service = l->claims[i].service;
         }
-        all = (struct host_claim){.exists = all.exists || one->exists,
+        all = (struct host_claim){.exists = true,
+            .is_maintenance = one->is_maintenance && (all.is_maintenance || !all.exists),
             .is_forced = all.is_forced || one->is_forced,
             .may_restart = all.may_restart || one->may_restart,
             .wait_ms = MAX(all.wait_ms, one->wait_ms)};

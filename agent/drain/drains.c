@@ -177,7 +177,8 @@ void drains_claim(struct drains *d, const struct drain_wish *wish)
     }
     claim.service = xstrdup(wish->who.service);
     if (wish->takes_host && d->host != nullptr) {
-        claim.host = (struct host_claim){true, wish->is_forced, wish->may_restart, wish->wait_ms};
+        claim.host = (struct host_claim){
+            true, wish->is_forced, wish->may_restart, wish->wait_ms, wish->is_maintenance};
         claim.lacks_exits = !wish->is_forced;
     } else if (wish->instance != NULL) {
         announcer_list_keys(d->announcer, wish->instance, &claim.exits);
@@ -186,6 +187,17 @@ void drains_claim(struct drains *d, const struct drain_wish *wish)
     if (claim.host.exists) {
         tell_host(d);
     }
+    step(d);
+}
+
+/* Its instances have left the catalog already. */
+void drains_resume(struct drains *d, struct drain_claimant who)
+{
+    host_drain_resume(d->host);
+    drain_ledger_claim(&d->ledger,
+        (struct drain_claim){
+            .service = xstrdup(who.service), .host = {.exists = true, .is_maintenance = true}});
+    tell_host(d);
     step(d);
 }
 
@@ -259,6 +271,14 @@ const char *drains_why_skipped(const struct drains *d, struct drain_claimant who
         return host_drain_why_stays(d->host);
     }
     return drain_ledger_why_skipped(&d->ledger, claim);
+}
+
+const char *drains_why_instance_stays(const struct drains *d, const struct announce_spec *spec)
+{
+    _cleanup_str_list_ struct str_list keys = {};
+
+    announcer_list_keys(d->announcer, spec, &keys);
+    return drain_ledger_why_skipped(&d->ledger, &(struct drain_claim){.exits = keys});
 }
 
 void drains_note_gap(struct drains *d, struct drain_claimant who, int64_t revision)

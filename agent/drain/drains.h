@@ -16,8 +16,8 @@ struct drain_wish {
     struct drain_claimant who;
     uint64_t wait_ms;
     bool takes_host;
-    bool is_forced, may_restart;          /* for takes_host; as in struct host_claim */
-    const struct announce_spec *instance; /* else; NULL if the catalog lacks it */
+    bool is_forced, may_restart, is_maintenance; /* for takes_host; as in struct host_claim */
+    const struct announce_spec *instance;        /* else; NULL if the catalog lacks it */
 };
 
 /* host->file may be NULL. on_news says that a wait may have ended, and never comes within a call.
@@ -34,6 +34,8 @@ struct drains *drains_free(struct drains *d);
 
 /* Does nothing if the service has its claim already. */
 void drains_claim(struct drains *d, const struct drain_wish *wish);
+/* Takes over the drain of the whole host that an earlier agent process has left for maintenance. */
+void drains_resume(struct drains *d, struct drain_claimant who);
 /* These two are as in drain_ledger.h. The second returns true if the host returns now, and has yet
  * to ask its health URL. */
 bool drains_wait(const struct drains *d, struct drain_claimant who);
@@ -45,6 +47,8 @@ struct host_drain *drains_claimed_host(const struct drains *d, struct drain_clai
 uint64_t drains_left_ms(const struct drains *d);
 /* Why the service has a claim, and may still get requests; or NULL. */
 const char *drains_why_skipped(const struct drains *d, struct drain_claimant who);
+/* Returns why this claimed instance cannot leave the catalog, or NULL. */
+const char *drains_why_instance_stays(const struct drains *d, const struct announce_spec *spec);
 /* Call this before drains_end for a change that no command leads. It replaces the gap in the host's
  * record, if the change has claimed the whole host. */
 void drains_note_gap(struct drains *d, struct drain_claimant who, int64_t revision);

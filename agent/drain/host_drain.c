@@ -44,6 +44,9 @@ struct host_drain {
     bool is_new;       /* as NEW_HOST_FILE says */
     bool has_begun;    /* each service has had its first round, or some round has come to a drain */
     bool has_file;
+    bool outlasts_agent;
+    const char *maintenance; /* as from host_drain_explain */
+    int64_t away_ms;
 
     char *service, *awaited_host;
     char *why_stays, *closing_gap, *return_failure;
@@ -193,7 +196,9 @@ static void note_obstacle(struct host_drain *d)
     case STAYS_WITHOUT_FILE:
         break;
     }
-    log_warn("does not drain this host: %s service=%s", d->why_stays, d->service);
+    if (!d->claim.is_maintenance) {
+        log_warn("does not drain this host: %s service=%s", d->why_stays, d->service);
+    }
 }
 
 static void note_move(struct host_drain *d, enum drain_phase before)
@@ -225,6 +230,10 @@ static char *explain_absence(
         ret->cause = ABSENT_BY_HEALTH_URL;
         return xasprintf(BAR_FORMAT, bar.answer);
     }
+    if (d->exit.phase >= DRAIN_DRAINING && d->maintenance != nullptr) {
+        ret->cause = ABSENT_FOR_MAINTENANCE;
+        return xstrdup(d->maintenance);
+    }
     ret->drain_ms = (int64_t)survey->drain_ms;
     if (d->exit.phase >= DRAIN_DRAINING) {
         return xasprintf("a change of %s", d->service);
@@ -247,6 +256,9 @@ static void note_absence(struct host_drain *d, const struct drain_survey *survey
     }
     now.reason = d->absence_reason;
     now.since_ms = now.state == d->absence.state ? d->absence.since_ms : (int64_t)clock_wall_ms();
+    if (d->away_ms != 0) {
+        now.since_ms = d->away_ms;
+    }
     d->absence = now;
 }
 
@@ -254,7 +266,8 @@ static void note_absence(struct host_drain *d, const struct drain_survey *survey
 
 static void note_survey(struct host_drain *d, const struct drain_survey *survey)
 {
-    const bool has_no_files = !d->had_files && !survey->has_site_files;
+    /* The first files of a turn count only after its end, though they may serve already. */
+    const bool has_no_files = !d->had_files && !survey->has_site_files && !survey->is_in_turn;
     const bool is_new = survey->missing != nullptr && (d->is_new || has_no_files);
 
     d->drain_ms = survey->drain_ms;
@@ -276,6 +289,11 @@ static void ask_store(struct host_drain *d, struct drain_survey *survey, struct 
     struct drain_verdict verdict = {};
 
     f->has_answer = drain_board_show(&d->board, &notice);
+    /* Maintenance also takes out a host without any pool, for which no peer matters. */
+    if (notice.asked_pools.n == 0) {
+        f->has_answer = true;
+        return;
+    }
     if (notice.post.reads && !f->has_answer) {
         return;
     }
@@ -378,6 +396,27 @@ void host_drain_expect(struct host_drain *d, int64_t plan, const struct service 
     host_drain_wake(d);
 }
 
+void host_drain_resume(struct host_drain *d)
+{
+    d->exit = host_exit_resumed();
+    d->outlasts_agent = true;
+    leave(d);
+}
+
+void host_drain_outlast(struct host_drain *d, bool outlasts_agent)
+{
+    d->outlasts_agent = outlasts_agent;
+}
+
+void host_drain_explain(struct host_drain *d, const char *reason, int64_t since_ms)
+{
+    if (d->maintenance != reason || d->away_ms != since_ms) {
+        d->maintenance = reason;
+        d->away_ms = since_ms;
+        host_drain_wake(d);
+    }
+}
+
 /* ---- questions ---- */
 
 const struct host_exit *host_drain_exit(const struct host_drain *d)
@@ -469,7 +508,7 @@ struct host_drain *host_drain_free(struct host_drain *d)
     char *const texts[] = {d->name, d->service, d->awaited_host, d->why_stays, d->closing_gap,
         d->return_failure, d->absence_reason};
 
-    if (d->has_file) {
+    if (d->has_file && !d->outlasts_agent) {
         drain_file_remove(d->env.file);
     }
     service_command_abandon(&d->closing);

@@ -22,6 +22,7 @@ struct drain_survey {
     bool fails;                    /* a service is down */
     uint64_t doubted_until_ms; /* a service has failed its last test, and is down from then on */
     bool is_paused;
+    bool is_in_turn;
     bool is_starting;    /* a service with files has had no round yet */
     bool has_site_files; /* any service from the store, also without a drain */
     const char *missing; /* a stored service that has not passed; or nullptr */
@@ -45,7 +46,7 @@ struct host_drain_env {
 /* on_news says that an answer below may have changed, and never comes within a call. */
 struct host_drain *host_drain_new(
     const struct host_drain_env *env, void (*on_news)(void *data), void *data);
-/* Brings the host back. The loop must run once more. */
+/* Brings the host back, unless its drain outlasts the agent. The loop must run once more. */
 struct host_drain *host_drain_free(struct host_drain *d);
 
 /* Sets the present claim. `service` names any of its services; it is nullptr without a claim. */
@@ -57,6 +58,14 @@ void host_drain_set_host(struct host_drain *d, const char *name, int64_t lease);
 /* The first host of an apply that brings a drain must find the other hosts. So a host joins the
  * pool of a service as soon as a plan proposes a drain for it. That lasts until its next plan. */
 void host_drain_expect(struct host_drain *d, int64_t plan, const struct service *proposed);
+
+/* These serve maintenance (lasting_drain.h). The first continues the drain of an earlier agent
+ * process, and a claim must follow at once. */
+void host_drain_resume(struct host_drain *d);
+void host_drain_outlast(struct host_drain *d, bool outlasts_agent);
+/* Replaces the reason of the absence by a static text, or ends that with nullptr. since_ms is the
+ * time since 1970 at which the host has left, or 0 if this process has seen it. */
+void host_drain_explain(struct host_drain *d, const char *reason, int64_t since_ms);
 
 /* The texts of the following results are valid until the loop runs. */
 

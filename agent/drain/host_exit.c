@@ -16,10 +16,17 @@ static bool is_asking(const struct host_exit *x)
     return x->phase == DRAIN_ASKING || x->phase == DRAIN_CONFIRMING;
 }
 
+struct host_exit host_exit_resumed(void)
+{
+    return (struct host_exit){
+        .phase = DRAIN_OUT, .has_closed = true, .history = {.is_out = true, .is_absent = true}};
+}
+
 struct drain_post host_exit_post(struct host_exit *x, const struct host_exit_facts *f)
 {
     const bool is_failing = f->fails || f->is_barred;
-    const bool is_undrained = x->phase == DRAIN_STAYING && x->had_visitors;
+    const bool changes = f->claim.exists && !f->claim.is_maintenance;
+    const bool is_undrained = x->phase == DRAIN_STAYING && x->had_visitors && changes;
     const struct drain_condition condition = {.now_ms = f->now_ms,
         .drain_ms = f->drain_ms,
         .works = f->is_active && !is_failing && x->phase != DRAIN_NEW,

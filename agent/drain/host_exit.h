@@ -43,6 +43,7 @@ struct host_claim {
     bool is_forced; /* a rollback with --write-first */
     bool may_restart;
     uint64_t wait_ms;
+    bool is_maintenance; /* no change claims the host, so it stays as it is if it cannot leave */
 };
 
 /* The entry of a host in the store. */
@@ -101,6 +102,8 @@ struct host_exit {
     uint64_t recheck_ms;
 };
 
+/* Returns the state of a host that an earlier agent process has drained. It is not well. */
+struct host_exit host_exit_resumed(void);
 /* Returns the present post of the host. Call this before each step: the members has_answer and
  * answer of the facts refer to its result, and are not read here. */
 struct drain_post host_exit_post(struct host_exit *x, const struct host_exit_facts *f);

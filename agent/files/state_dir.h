@@ -12,7 +12,14 @@ enum { STAMP_KEY_DIGITS = 32 };
 /* Files that `decree pause` shares with the agent. Both have a record of fleet/operator_hold.h. */
 #define STATE_PAUSE "pause"           /* the last order that the agent has seen */
 #define STATE_PAUSE_ORDER "pause.new" /* the agent removes it when the order is in effect */
-#define STATE_JOB_MASK "mask"         /* job_mask.h; `decree once` reads it */
+/* Files that `decree reboot` shares with the agent (fleet/reboot_record.h). */
+#define STATE_REBOOT "reboot"
+#define STATE_REBOOT_ANSWER "reboot.answer"
+#define STATE_REBOOT_LOCK "reboot.lock" /* the process of the routine holds a lock on it */
+#define STATE_AWAY "away"               /* lasting_drain.h */
+#define STATE_DRAINED "drained"         /* likewise; the shipped units name it too */
+
+#define STATE_JOB_MASK "mask" /* job_mask.h; `decree once` reads it */
 #define STATE_LOCK "LOCK"
 #define STATE_SERIALS "serials" /* of its site's groups; `decree init` reads it too */
 

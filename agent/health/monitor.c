@@ -23,6 +23,38 @@ void monitor_deinit(struct monitor *m)
     judge_deinit(&m->judge);
     finding_clear(&m->unhealthy);
     monitor_unwatch(m);
+    monitor_end_inquiry(m);
+}
+
+/* ---- an inquiry ---- */
+
+void monitor_end_inquiry(struct monitor *m)
+{
+    finding_clear(&m->inquiry.failure);
+    m->inquiry = (struct monitor_inquiry){};
+}
+
+void monitor_inquire(struct monitor *m)
+{
+    monitor_end_inquiry(m);
+    m->inquiry.state = INQUIRY_ASKED;
+}
+
+static void answer_inquiry(struct monitor_inquiry *q, bool is_void, const struct monitor_result *r)
+{
+    if (q->state != INQUIRY_RUNNING) {
+        return;
+    }
+    if (is_void) {
+        q->state = INQUIRY_ASKED;
+        return;
+    }
+    q->state = INQUIRY_ANSWERED;
+    q->ok = r->ok && !r->found_stopped;
+    q->has_bad_page = r->has_bad_page;
+    if (!q->ok || q->has_bad_page) {
+        finding_set(&q->failure, SERVICE_UNHEALTHY, &r->why);
+    }
 }
 
 /* ---- at rest ---- */
@@ -243,6 +275,9 @@ static uint64_t next_run_ms(const struct monitor *m, const struct monitor_facts 
     if (m->run.is_running || f->is_changing || !f->has_sign[id]) {
         return UINT64_MAX;
     }
+    if (id == SIGN_VERIFY && m->inquiry.state == INQUIRY_ASKED) {
+        return 1;
+    }
     if (m->watch.signs[id].is_asked) {
         return MAX(m->watch.signs[id].due_ms, UINT64_C(1));
     }
@@ -276,6 +311,9 @@ bool monitor_begin_run(struct monitor *m, const struct monitor_facts *f)
     }
     m->run = (struct monitor_run){
         .is_running = true, .is_asked = w->is_asked, .sign = id, .began_ms = f->now_ms};
+    if (is_verify && m->inquiry.state == INQUIRY_ASKED) {
+        m->inquiry.state = INQUIRY_RUNNING;
+    }
     w->is_asked = false;
     w->due_ms = f->now_ms; /* so the other sign goes next */
     return true;
@@ -300,6 +338,7 @@ void monitor_end_run(
 
     decree_assert(run.is_running);
     m->run = (struct monitor_run){0};
+    answer_inquiry(&m->inquiry, run.is_void, r);
     if (run.is_void) {
         return;
     }

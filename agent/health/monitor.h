@@ -45,6 +45,14 @@ struct monitor_run {
     uint64_t began_ms;
 };
 
+/* A single run of `verify` on request, beside any watch. */
+struct monitor_inquiry {
+    enum { INQUIRY_NONE, INQUIRY_ASKED, INQUIRY_RUNNING, INQUIRY_ANSWERED } state;
+    bool ok; /* a stopped unit does not pass */
+    bool has_bad_page;
+    struct finding failure; /* is set unless it is ok with all its pages */
+};
+
 struct monitor {
     struct judge judge;
     struct monitor_run run;
@@ -53,6 +61,7 @@ struct monitor {
     uint64_t review_ms; /* when a crash stops counting; or 0 */
     struct finding unhealthy;
     struct monitor_watch watch;
+    struct monitor_inquiry inquiry;
 };
 
 struct monitor_result {
@@ -89,6 +98,10 @@ void monitor_take_baseline(struct monitor *m, enum sign_id id, bool has_hung, ui
 /* A change runs the signs itself, and hands in each run. */
 void monitor_take_run_of_change(
     struct monitor *m, enum sign_id id, struct sign_run run, const struct reason *why);
+
+/* Asks for a run of `verify` that begins from now on. m->inquiry gets its result. */
+void monitor_inquire(struct monitor *m);
+void monitor_end_inquiry(struct monitor *m);
 
 /* ---- during an apply ---- */
 

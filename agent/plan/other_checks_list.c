@@ -171,7 +171,7 @@ void other_checks_list_add(
     for (; a.has_run && noted->n_warned > 0; noted->n_warned--) {
         LIST_ADD(l->checks, l->n_checks) = noted->warned[noted->n_warned - 1];
     }
-    if (l->files.n == 0) {
+    if (l->files.n == 0 && !l->wants_all) {
         return;
     }
     if (s->check.argv != nullptr && !a.has_run) {

@@ -16,6 +16,7 @@ struct other_check {
 
 /* Begin with {}. It owns all members. */
 struct other_checks_list {
+    bool wants_all;             /* the caller may set it: no file changes, and all checks count */
     struct step_files files;    /* all changed files of the host */
     struct other_check *checks; /* those of a service follow each other */
     size_t n_checks;

@@ -304,7 +304,7 @@ static bool is_beside_member(const struct service_set *set)
 }
 
 char *host_status_describe(
-    const struct service_set *set, const struct host_pause *pause, const char *host)
+    const struct service_set *set, const struct host_orders_status *orders, const char *host)
 {
     const struct host_site *site = site_follower_site(set->runners.feeds->site);
     struct host_record_writer w = {0};
@@ -357,8 +357,10 @@ char *host_status_describe(
             .pin = site_follower_pin(set->runners.feeds->site),
             .has_unpinned_groups = site_follower_has_unpinned_groups(set->runners.feeds->site),
             .has_failed_version = has_failed,
-            .pause = pause->order,
-            .is_pausing = pause->is_pausing,
+            .pause = orders->pause,
+            .is_pausing = orders->is_pausing,
+            .reboot = orders->reboot.status,
+            .last_boot = orders->reboot.last_boot,
             .absence = drains_absence(set->runners.drains),
             .drain_gap = drains_gap(set->runners.drains),
             .setup = {setup->service, log, setup->since_ms, setup->group},

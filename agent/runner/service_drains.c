@@ -31,7 +31,7 @@ static bool is_gone(const struct service_entry *e)
 
 /* A refused change leaves the program running, unless it has not come back with its previous
  * files. During an apply, a failed test may be the first news of a dead program. */
-static bool is_down(const struct runner *r)
+bool service_drains_is_down(const struct runner *r)
 {
     const struct cycle *c = runner_cycle(r);
     const struct service_line line = runner_status(r);
@@ -76,7 +76,7 @@ static bool runs_with_files(const struct service_entry *e)
     if (service_state_has(runner_status(e->runner).state, TRAIT_WORKS)) {
         return true;
     }
-    return record.taken_ms != 0 && !is_down(e->runner);
+    return record.taken_ms != 0 && !service_drains_is_down(e->runner);
 }
 
 /* A service with a condition counts as off until its first round has read the condition. */
@@ -109,7 +109,7 @@ static void add_to_survey(const struct service_entry *e, struct drain_survey *su
     if (has_files(e)) {
         texts_add(&survey->memory, &survey->own_pools, pool);
     }
-    survey->fails = survey->fails || is_down(e->runner);
+    survey->fails = survey->fails || service_drains_is_down(e->runner);
     heed_last_test(e->runner, survey);
 }
 
@@ -131,6 +131,7 @@ static void survey_services(void *data, const struct str_list *proposed, struct 
         const uint64_t drain_ms = MAX(host_drain_ms(e->feed->s), host_drain_ms(e->runner->s));
         const bool drains = drain_ms > 0 || str_list_has(proposed, e->name);
 
+        ret->is_in_turn = ret->is_in_turn || e->feed->is_in_tryout;
         if (drains && !is_gone(e)) {
             ret->drain_ms = MAX(ret->drain_ms, drain_ms);
             add_to_survey(e, ret);

@@ -8,4 +8,7 @@
 /* The set must have its members `o`, `source` and `runners`. */
 struct host_drain_env service_drains_env(struct service_set *set);
 
+/* Returns whether the program of this service is known not to work. */
+bool service_drains_is_down(const struct runner *r);
+
 #endif

@@ -45,6 +45,7 @@ enum group_key {
     KEY_SERIAL,
     KEY_SIGNED,
     KEY_PAUSE,
+    KEY_REBOOT,
     KEY_HISTORY,
     KEY_PROPOSED,
     KEY_READER,
@@ -219,6 +220,8 @@ static json_t *group_operation(const struct site_read *r, const char *group)
     }
     json_array_append_new(
         reads, site_get_operation(SITE_GROUPS "%s" SITE_PAUSE "%s", group, r->env.host));
+    json_array_append_new(
+        reads, site_get_operation(SITE_GROUPS "%s" SITE_REBOOT "%s", group, r->env.host));
     json_array_append_new(reads, history_operation(r, group));
     if (r->env.plan_lease != 0) {
         json_array_append_new(reads, proposed_operation(r, group, SITE_PROPOSED_BUNDLE));
@@ -398,13 +401,19 @@ static void take_serial(struct site_read *r, size_t i, int64_t bundle_revision)
         MAX(r->result.restored_revision, v3_int(group_key(r, i, KEY_RESTORED), "mod_revision"));
 }
 
-static void take_pause(struct site_read *r, size_t i)
+static void take_orders(struct site_read *r, size_t i)
 {
-    json_auto_t *json = parse_value(group_key(r, i, KEY_PAUSE));
-    const struct operator_hold order = operator_hold_read(&r->result.site.memory, json);
+    struct host_orders *orders = &r->result.orders;
+    struct arena *memory = &r->result.site.memory;
+    json_auto_t *pause = parse_value(group_key(r, i, KEY_PAUSE));
+    json_auto_t *reboot = parse_value(group_key(r, i, KEY_REBOOT));
 
-    if (order.since_ms > r->result.pause.since_ms) {
-        r->result.pause = order;
+    if (field_count(pause, "since_ms") > orders->pause.since_ms) {
+        orders->pause = operator_hold_read(memory, pause);
+    }
+    if (field_count(reboot, "since_ms") > orders->reboot_ms) {
+        orders->reboot_ms = field_count(reboot, "since_ms");
+        orders->reboot_group = text_keep(memory, r->result.site.groups[i]);
     }
 }
 
@@ -420,7 +429,7 @@ static bool take_group(struct site_read *r, size_t i)
 
     take_proof(r, i, v3_int(kv, "mod_revision"));
     take_serial(r, i, v3_int(kv, "mod_revision"));
-    take_pause(r, i);
+    take_orders(r, i);
     s->bundles[i] = buf_unref(s->bundles[i]);
     if (proposed != NULL) {
         return take_stored(r, proposed);
@@ -537,7 +546,7 @@ static void lack_auth(struct site_read *r, const json_t *body, const char *lack)
     const int64_t revision = MAX(s->read_revision, v3_revision(body));
 
     host_site_deinit(s);
-    r->result.pause = (struct operator_hold){0};
+    r->result.orders = (struct host_orders){};
     s->read_revision = revision;
     r->result.lack = lack;
     finish(r, READ_NO_FAILURE, NULL);

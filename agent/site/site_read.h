@@ -17,6 +17,13 @@ enum read_failure {
 
 enum read_failure read_failure_of(const struct v3_reply *reply);
 
+/* The newest orders of operators for the host. Their texts lie in the memory of the site. */
+struct host_orders {
+    struct operator_hold pause;
+    int64_t reboot_ms;        /* since_ms of the order to reboot; or 0 */
+    const char *reboot_group; /* the group with the key of this order */
+};
+
 struct site_result {
     struct host_site site; /* the callback may take it */
     json_t *reader;        /* likewise; SITE_PROPOSED_READER of the plan, or NULL */
@@ -25,10 +32,10 @@ struct site_result {
     enum pin_result pin; /* after a refusal, nothing may use the bundles or the groups */
     bool is_for_plan;    /* both as in struct pin_verdict */
     int64_t serial;
-    bool has_unpinned_groups;   /* the site lacks them */
-    int64_t restored_revision;  /* of the newest SITE_RESTORED of its groups; 0: none */
-    struct operator_hold pause; /* the newest order for the host; in the memory of the site */
-    bool may_watch;             /* the host may read its own values, and so gets notices */
+    bool has_unpinned_groups;  /* the site lacks them */
+    int64_t restored_revision; /* of the newest SITE_RESTORED of its groups; 0: none */
+    struct host_orders orders;
+    bool may_watch;   /* the host may read its own values, and so gets notices */
     const char *lack; /* not NULL: why groups are left out. No notice tells the end of a lack */
     bool lacks_serial[SITE_HOST_GROUPS_MAX]; /* a command before 0.5.0 has written the group last */
 };

@@ -31,10 +31,15 @@ static bool adopt(struct host_pause *p, struct bytes text)
     if (operator_hold_parse(&memory, text).since_ms <= p->order.since_ms) {
         return false;
     }
+    const bool was_drained = p->order.is_set && p->order.drains;
+
+    p->was_paused = p->order.is_set;
     arena_deinit(&p->memory);
     p->order = operator_hold_parse(&p->memory, text);
     p->order.is_set = operator_hold_is_active(&p->order, (int64_t)clock_wall_ms());
-    p->is_pausing = p->order.is_set;
+    /* A colleague's further pause must not let visitors in during the maintenance. */
+    p->order.drains = p->order.is_set && (p->order.drains || was_drained);
+    p->is_pausing = p->order.is_set || p->is_started;
     return true;
 }
 
@@ -81,6 +86,35 @@ void host_pause_offer(struct host_pause *p, const struct operator_hold *order)
 
 /* ---- steps ---- */
 
+/* Returns whether the order is in effect, or refused. */
+static bool settle(struct host_pause *p)
+{
+    const char *trouble = NULL;
+
+    if (p->order.is_set && !p->is_at_rest(p)) {
+        return false;
+    }
+    if (p->order.is_set && !p->order.drains) {
+        return true;
+    }
+    const enum pause_drain drain = p->judge_drain(p, &trouble);
+
+    if (drain == PAUSE_DRAIN_PENDING) {
+        return false;
+    }
+    if (trouble == NULL || (drain == PAUSE_DRAIN_REFUSED && !p->order.drains)) {
+        return true;
+    }
+    if (drain == PAUSE_DRAIN_REFUSED) {
+        log_warn("does not drain this host: %s", trouble);
+        p->order.drains = false;
+        p->order.is_set = p->was_paused;
+    }
+    p->order.trouble = text_keep(&p->memory, trouble);
+    keep_order(p);
+    return true;
+}
+
 static void step(uv_timer_t *timer)
 {
     struct host_pause *p = timer->data;
@@ -96,7 +130,7 @@ static void step(uv_timer_t *timer)
         keep_order(p);
         p->on_change(p);
     }
-    if (p->is_pausing && !p->is_at_rest(p)) {
+    if (p->is_pausing && !settle(p)) {
         step_after(p, REST_MS);
         return;
     }
@@ -123,6 +157,7 @@ static void on_file(
 void host_pause_load(struct host_pause *p)
 {
     (void)adopt_file(p, STATE_PAUSE);
+    p->was_paused = p->order.is_set;
     if (adopt_file(p, STATE_PAUSE_ORDER)) {
         keep_order(p);
     } else if (p->order.is_set) {

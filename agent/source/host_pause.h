@@ -9,15 +9,21 @@
 #include "operator_hold.h"
 #include "state_dir.h"
 
+enum pause_drain { PAUSE_DRAIN_PENDING, PAUSE_DRAIN_DONE, PAUSE_DRAIN_REFUSED };
+
 struct host_pause {
     /* Given. */
     const struct state_dir *dir;
     void (*on_change)(struct host_pause *p);  /* of any found member */
     bool (*is_at_rest)(struct host_pause *p); /* no change of a file or reload is under way */
+    /* Tells how far the host is with the drain of the order, or with its end. It may set a borrowed
+     * text for `trouble` of the order. */
+    enum pause_drain (*judge_drain)(struct host_pause *p, const char **ret_trouble);
 
     /* Found. */
     struct operator_hold order; /* after its time it is no longer set */
-    bool is_pausing;            /* the order is set, and the host has not come to rest yet */
+    bool is_pausing; /* the host has yet to come to rest, or to begin or end the order's drain */
+    bool was_paused; /* before this order */
 
     /* Private. */
     struct arena memory; /* of the order */

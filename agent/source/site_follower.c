@@ -279,7 +279,7 @@ static void on_read(void *data, struct site_result *result)
     if (trouble == NULL) {
         s->verdict = older_store_judge(s->verdict, &s->site, result);
         take_pin(s, result);
-        s->env.on_pause(s->env.data, &result->pause);
+        s->env.on_orders(s->env.data, &result->orders);
     }
     s->read = NULL; /* only now, so that the end of a pause starts no second read */
     if (trouble == NULL && s->is_paused) {

@@ -7,6 +7,7 @@
 #include "mirror.h"
 #include "operator_hold.h"
 #include "pin.h"
+#include "site_read.h"
 #include "state_dir.h"
 #include "v3.h"
 
@@ -30,7 +31,7 @@ struct site_follower_env {
     /* A failure keeps the previous site. */
     int (*load)(
         void *data, const struct host_site *site, struct services_config *ret, struct err *reterr);
-    void (*on_pause)(void *data, const struct operator_hold *order); /* before on_read */
+    void (*on_orders)(void *data, const struct host_orders *orders); /* before on_read */
     void (*on_read)(void *data, const struct site_news *news);
     void *data;
 };

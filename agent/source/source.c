@@ -459,11 +459,11 @@ static void on_site_read(void *data, const struct site_news *news)
     s->handler->on_settled(s->data, news->is_new_version);
 }
 
-static void on_pause(void *data, const struct operator_hold *order)
+static void on_orders(void *data, const struct host_orders *orders)
 {
     const struct source *s = data;
 
-    s->handler->on_pause(s->data, order);
+    s->handler->on_orders(s->data, orders);
 }
 
 bool source_reload(struct source *s, enum feed_news news)
@@ -563,7 +563,7 @@ int source_connect(struct source *s, struct err *reterr)
         !o->once, plan_and_wake, on_survey_contact, s});
     if (o->takes_site) {
         s->feeds.site = site_follower_new(&(struct site_follower_env){s->loop, s->link.client,
-            o->name, s->dir, !o->once, &s->feeds.mirror, load_site, on_pause, on_site_read, s});
+            o->name, s->dir, !o->once, &s->feeds.mirror, load_site, on_orders, on_site_read, s});
     }
     s->feeds.mirror = plan(s); /* of nothing yet */
     return 0;

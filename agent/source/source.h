@@ -20,8 +20,8 @@ struct source_handler {
     void (*on_loaded)(void *data);
     /* As in struct sync_handler. */
     void (*on_plan)(void *data, const struct v3_event *event);
-    /* The store has an order to pause this host, or to end its pause. It may be old. */
-    void (*on_pause)(void *data, const struct operator_hold *order);
+    /* The site was read. Its orders may be old, or cleared. */
+    void (*on_orders)(void *data, const struct host_orders *orders);
     /* The values of this service's files, borrowed; NULL if they are unknown. */
     const struct inputs *(*installed_values)(void *data, const struct service *s);
 };
