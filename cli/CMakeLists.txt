@@ -1,6 +1,6 @@
 set(layers
     ssh calls common login wait trees locks jobs fleet groups pauses site checks versions plans signing origin
-    changeset/input changeset snapshot survey adopt apply cluster install page commands/keys commands/coordinate
+    changeset/input changeset snapshot survey adopt apply cluster reboots install page commands/keys commands/coordinate
     commands/join commands/access commands/inspect commands/cluster commands/deploy .)
 
 # The command line: the client, and of the agent only its reader of services. All of it is a library, so
@@ -33,12 +33,15 @@ cli_sources(jobs
     job_elsewhere.c job_forget.c job_losses.c job_request.c job_rows.c job_start.c once_calendar.c once_local.c
     once_mask.c once_run.c once_section.c once_turn.c)
 cli_sources(fleet
-    cluster_troubles.c fleet.c fleet_pages.c lag.c last_change.c lone_hosts.c overview.c reverts.c rollouts.c
+    cluster_troubles.c fleet.c fleet_pages.c lag.c last_change.c lone_hosts.c overview.c reboot_log.c reboot_words.c reverts.c rollouts.c
     site_history.c site_state.c site_words.c stale_rosters.c user_name.c why_ask.c why_inquiry.c why_jobs.c)
 cli_sources(groups
     etcd_users.c grant.c group_overlap.c groups.c wide_grant.c)
 cli_sources(pauses
-    hold_order.c pause_local.c pause_remote.c site_freeze.c)
+    hold_order.c host_choice.c pause_local.c pause_remote.c site_freeze.c)
+cli_sources(reboots
+    reboot_files.c reboot_fleet.c reboot_local.c reboot_locks.c reboot_order_list.c reboot_system.c reboot_tests.c
+    reboot_turn.c)
 cli_sources(site
     section_keys.c signer_line.c site.c site_clusters.c site_conf.c site_defaults.c site_derived.c site_directory.c
     site_free_keys.c site_inference.c site_keep.c site_lists.c site_references.c site_secrets.c
@@ -89,7 +92,7 @@ cli_sources(commands/cluster
     cmd_maintenance.c cmd_member.c cmd_replace.c cmd_snapshot.c cmd_status.c member_removal.c member_start.c
     status_brief.c status_own_host.c store_user.c)
 cli_sources(commands/deploy
-    cmd_adopt.c cmd_apply.c cmd_check_render.c cmd_init.c cmd_pause.c cmd_pin.c cmd_restart.c cmd_rollback.c
+    cmd_adopt.c cmd_apply.c cmd_check_render.c cmd_init.c cmd_pause.c cmd_pin.c cmd_reboot.c cmd_restart.c cmd_rollback.c
     cmd_site_cluster.c cmd_site_diff.c cmd_site_enable.c cmd_site_export.c cmd_site_freeze.c cmd_site_log.c
     cmd_site_plan.c cmd_site_unsign.c live_checkout.c)
 add_subdirectory(ssh)

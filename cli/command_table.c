@@ -49,9 +49,13 @@ const struct command_row commands[] = {
         .examples = "decree site freeze -m 'sale until Monday' --for 3d\n"},
     {.command = &cmd_site_unfreeze, .examples = "decree site unfreeze\n"},
     {.command = &cmd_restart, .examples = "decree restart nginx\ndecree restart app --group eu\n"},
+    {.command = &cmd_reboot,
+        .examples =
+            "decree reboot --group web --if-required -m 'kernel update'\nsudo decree reboot\n"},
     {.command = &cmd_pause,
         .examples =
-            "decree pause -m 'incident 4711'\ndecree pause web1 web2 -m debugging --for 2h\n"},
+            "decree pause -m 'incident 4711'\ndecree pause web1 web2 -m debugging --for 2h\n"
+            "decree pause web1 --drain -m 'new disk'\n"},
     {.command = &cmd_unpause, .examples = "decree unpause\ndecree unpause --group web\n"},
     {.command = &cmd_pin, .examples = "decree pin\n"},
 

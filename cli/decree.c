@@ -27,6 +27,7 @@
 #include "read_role.h"
 #include "site_place.h"
 #include "this_host.h"
+#include "host_choice.h"
 #include "tunnel.h"
 
 static int read_format(const struct args *args, enum output_format *ret, struct err *reterr)
@@ -110,7 +111,7 @@ static bool needs_store(const struct command *command, const struct args *args)
         return false;
     }
     if (command == &cmd_pause || command == &cmd_unpause) {
-        return args->n_words > 0 || args_has(args, FLAG_ONLY_GROUP);
+        return !host_choice_is_this_host(args);
     }
     return !args_has(args, FLAG_RENDERED);
 }
@@ -163,6 +164,7 @@ static int cli_prepare(
     cli->tls = tls_files_of(read_setting(args, FLAG_CACERT, "DECREE_CACERT"),
         read_setting(args, FLAG_CERT, "DECREE_CERT"), read_setting(args, FLAG_KEY, "DECREE_KEY"));
     cli->is_offline = !needs_store(command, args);
+    cli->acts_as_host = command == &cmd_reboot && host_choice_is_this_host(args);
     r = read_cluster(cli, args, reterr);
     r = r < 0 ? r : read_format(args, &cli->format, reterr);
     r = r < 0 ? r : args_duration(args, FLAG_TIMEOUT, &cli->timeout_ms, reterr);

@@ -68,7 +68,7 @@ foreach(name ${main_job} cli_errors cli_help cli_kv cli_status cli_this_host cli
 endforeach()
 
 foreach(name auth cli_locks decreed_starts history_bounded large_values lock_service many_rights
-        member_changes monitoring moved_members peer_tls reboots snapshot_restore txn_cost under_systemd
+        member_changes monitoring moved_members peer_tls snapshot_restore txn_cost under_systemd
         v2_diff_etcd v2_programs v2_view cli_trees kill9_cluster linters relays secure)
     decree_integration_test(${name} LONG)
 endforeach()

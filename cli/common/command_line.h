@@ -88,6 +88,12 @@ enum exit_code {
     X(REMOVE_NAME, "remove", 0, NULL, "take the name away")                                        \
     X(IGNORE_FREEZE, "ignore-freeze", 0, NULL, "apply although the site is frozen")                \
     X(REASON, "message", 'm', "REASON", "why; other operators see it")                             \
+    X(DRAIN, "drain", 0, NULL, "also take the host out of its balancers, until decree unpause") \
+    X(IF_REQUIRED, "if-required", 0, NULL, "only the hosts whose packages ask for a reboot") \
+    X(EVEN_IF_LAST, "even-if-last", 0, NULL, "do not wait for another well host; accept an outage") \
+    X(LOCK_NAME, "lock", 0, "NAME", "for this host: take this lock in place of the usual locks") \
+    X(BOOTED, "booted", 0, NULL, "for decree-reboot-done: test this host, also by the command after --") \
+    X(ORDER_OF, "order", 0, "GROUP", "for the agent: obey the order in this group") \
     X(HOLD_FOR, "for", 0, "DURATION", "end by itself after this time, like 2h [never]")            \
     X(ONLY_GROUP, "group", 0, "GROUP", "only the hosts of this group")                             \
     X(STATE_DIR, "state-dir", 0, "DIR", "the state directory of the agent [as in decree.conf]")    \
@@ -261,6 +267,7 @@ struct cli {
     bool endpoints_given;
     const char *cluster; /* of --to or its variable; or NULL */
     char *name;          /* owned; of the cluster, if --to has named a member */
+    bool acts_as_host;   /* it needs the login of this host, whatever other login the user has */
     bool is_offline;     /* the command needs no store, and so no ssh */
     char *guess;         /* owned; the cluster, if it is one of several and nobody has named it */
     struct tls_files tls;

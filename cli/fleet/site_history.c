@@ -74,19 +74,50 @@ static char *describe(const struct site_entry *e)
     return strbuf_take_cstr(&text);
 }
 
-void site_history_print(const struct site_state *s)
+static void add_reboot(struct table *t, const struct reboot_entry *e, bool is_signed)
+{
+    const struct reboot_status *s = &e->status;
+    _cleanup_strbuf_ struct strbuf text = {0};
+
+    strbuf_printf(&text, "reboot of %s%s%s", e->host, s->reason[0] != '\0' ? ": " : "", s->reason);
+    if (s->detail[0] != '\0') {
+        strbuf_printf(&text, " (%s)", s->detail);
+    }
+    table_addf(t, "-");
+    add_time(t, s->order_ms);
+    table_addf(t, "%s", s->by);
+    table_addf(t, "%s", reboot_status_word(s));
+    if (is_signed) {
+        table_addf(t, "-");
+    }
+    table_addf(t, "-");
+    table_addf(t, "%s", strbuf_cstr(&text));
+}
+
+/* Adds the reboots from *at on that are not older than the time. */
+static void add_reboots(
+    struct table *t, const struct reboot_log *log, size_t *at, int64_t since_ms, bool is_signed)
+{
+    for (; *at < log->n && log->entries[*at].status.order_ms >= since_ms; (*at)++) {
+        add_reboot(t, &log->entries[*at], is_signed);
+    }
+}
+
+void site_history_print(const struct site_state *s, const struct reboot_log *reboots)
 {
     const bool is_signed = site_state_is_signed(s);
     _cleanup_table_ struct table *t =
         table_new(is_signed ? "VERSION|TIME|USER|OUTCOME|SIGNER?|COMMIT?|CHANGES"
                             : "VERSION|TIME|USER|OUTCOME|COMMIT?|CHANGES");
     bool has_unwritten = false;
+    size_t n_reboots = 0;
 
     for (const struct site_entry *e = s->timeline.entries; e < s->timeline.entries + s->timeline.n;
         e++) {
         const struct checkout *from = &e->record.checkout;
         _cleanup_free_ char *number = site_entry_shown_cell(s, e), *changes = describe(e);
 
+        add_reboots(t, reboots, &n_reboots, e->record.time_ms, is_signed);
         table_addf(t, "%s", number);
         add_time(t, e->record.time_ms);
         table_addf(t, "%s", site_entry_user(e));
@@ -99,6 +130,7 @@ void site_history_print(const struct site_state *s)
         table_addf(t, "%s", changes);
         has_unwritten = has_unwritten || number[0] == '(';
     }
+    add_reboots(t, reboots, &n_reboots, 0, is_signed);
     table_print(t, stdout);
     if (isatty(STDOUT_FILENO) == 1) {
         hint_printf(stdout, "\n%sFor details: decree log VERSION\n",

@@ -2,11 +2,34 @@
 #include "lasting_lock.h"
 
 #include "clock.h"
+#include "crc32c.h"
+#include "file.h"
 #include "fleet_keys.h"
 #include "hint.h"
 #include "selection.h"
 #include "shell_word.h"
 #include "table.h"
+
+constexpr size_t MACHINE_ID_BYTES_MAX = 64;
+
+/* Two hosts may share a name, and clones may share a machine id. Both must match. */
+bool lasting_lock_is_same_host(const json_t *a, const json_t *b)
+{
+    return strcmp(v3_text(a, "host"), v3_text(b, "host")) == 0 &&
+        strcmp(v3_text(a, "machine"), v3_text(b, "machine")) == 0;
+}
+
+json_t *lasting_lock_contender(const struct cli *cli, int64_t limit)
+{
+    _cleanup_free_ char *agent = lock_host_name(cli);
+    _cleanup_strbuf_ struct strbuf id = {0};
+    json_t *self = lock_contender(limit);
+
+    (void)file_read("/etc/machine-id", MACHINE_ID_BYTES_MAX, &id, NULL);
+    json_object_set_new(self, "machine", json_sprintf("%08x", crc32c(0, id.data, id.len)));
+    field_set_text(self, "agent", agent);
+    return self;
+}
 
 int lasting_lock_keep(struct lock *l, const json_t *self, struct err *reterr)
 {
@@ -63,8 +86,7 @@ int lasting_lock_resume(struct lock *l, const json_t *kv, struct err *reterr)
     return open_bare_session(l, reterr);
 }
 
-/* Appends the value of each holder, with its "key" and the name of its "lock". */
-static int list_holders(struct rpc *rpc, json_t *holders, struct err *reterr)
+int lasting_locks_list(struct rpc *rpc, json_t *holders, struct err *reterr)
 {
     json_auto_t *reply = NULL;
     const int r = rpc_call(rpc, V3_READ, "/kv/range",
@@ -88,7 +110,7 @@ static int list_holders(struct rpc *rpc, json_t *holders, struct err *reterr)
 int lasting_locks_free(struct rpc *rpc, const char *host, bool *found, struct err *reterr)
 {
     json_auto_t *holders = json_array();
-    int r = list_holders(rpc, holders, reterr);
+    int r = lasting_locks_list(rpc, holders, reterr);
 
     /* A user without permission for locks may still forget hosts. */
     if (r == V3_REFUSED) {
@@ -121,14 +143,16 @@ static bool is_gone(struct rpc *rpc, const char *host)
 
 void lasting_locks_print_gone(struct rpc *rpc)
 {
-    json_auto_t *holders = json_array();
+    json_auto_t *holders = json_array(), *seen = json_object();
 
-    (void)list_holders(rpc, holders, NULL);
+    (void)lasting_locks_list(rpc, holders, NULL);
     v3_for_each (holder, holders) {
         _cleanup_free_ char *host = text_escaped(bytes_str(v3_text(holder, "agent")));
         _cleanup_free_ char *word = shell_word(host);
 
-        if (is_gone(rpc, v3_text(holder, "agent"))) {
+        /* A host takes several locks for its reboot. */
+        if (json_object_get(seen, host) == NULL && is_gone(rpc, v3_text(holder, "agent"))) {
+            (void)json_object_set_new(seen, host, json_true());
             hint_printf(stdout,
                 "%s is offline, and has held the lock %s since %s.\n"
                 "If it is gone for good, run: decree hosts forget %s\n\n",

@@ -6,6 +6,12 @@
 
 #include "lock.h"
 
+/* Describes this host, as the value of its key. The caller frees the result. */
+json_t *lasting_lock_contender(const struct cli *cli, int64_t limit);
+bool lasting_lock_is_same_host(const json_t *a, const json_t *b);
+/* Appends the value of each holder in the cluster, with its "key" and the name of its "lock". */
+int lasting_locks_list(struct rpc *rpc, json_t *holders, struct err *reterr);
+
 /* After lock_await: takes the lease from the key. self: the value of the key. */
 int lasting_lock_keep(struct lock *l, const json_t *self, struct err *reterr);
 /* After lasting_lock_keep: revokes the lease with which this command has joined the queue. Else a

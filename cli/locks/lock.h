@@ -15,6 +15,8 @@
 /* A single permission covers both. */
 #define LOCK_GROUPS "_decree/locks/groups/"
 #define LOCK_JOBS JOB_KEYS
+/* After LOCK_GROUPS and a group: no lock, but the last reboots of the group (reboot_log.h). */
+#define LOCK_REBOOT_LOG "..reboots/"
 
 /* The caller sets the first fields, and zeroes the rest. */
 struct lock {

@@ -343,6 +343,9 @@ int login_find_credentials(
     const bool has_variable = is_set && !args_has(args, FLAG_PRINT_LOGIN);
     const bool is_given = has_variable || cli->endpoints_given || cli->tls.cert != NULL;
 
+    if (cli->acts_as_host && cli->tls.ca == NULL && cli->tls.cert == NULL) {
+        return find_on_host(cli, args, false, reterr);
+    }
     if (cluster != NULL && !is_given) {
         return find_named(cli, args, cluster, reterr);
     }

@@ -79,7 +79,9 @@ static void count_hosts(struct fault *f, const struct fleet *all)
     for (size_t i = 0; i < all->n; i++) {
         struct host_record *host = all->hosts[i];
 
-        if (host->is_alive && texts_have(host->head.groups, f->line->from)) {
+        const bool counts = host->is_alive && !reboot_awaits_pass(&host->head.reboot);
+
+        if (counts && texts_have(host->head.groups, f->line->from)) {
             count_host(f, host, f->version != NULL ? f->version->revision : 0);
         }
         if (host_record_is_ok(host)) {
@@ -238,6 +240,10 @@ static bool advise_hosts(const struct adviser *x, const struct fleet *hosts)
 
     for (size_t i = 0; i < hosts->n; i++) {
         if (!hosts->hosts[i]->is_alive || host_record_is_ok(hosts->hosts[i])) {
+            continue;
+        }
+        /* Its services worked with the same files before the boot, so no change is to blame. */
+        if (reboot_awaits_pass(&hosts->hosts[i]->head.reboot)) {
             continue;
         }
         host_record_for_each (s, hosts->hosts[i]) {

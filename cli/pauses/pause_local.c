@@ -8,6 +8,7 @@
 #include "file.h"
 #include "pause_orders.h"
 #include "state_dir.h"
+#include "table.h"
 
 enum {
     RECORD_BYTES_MAX = 16 * 1024,
@@ -15,16 +16,41 @@ enum {
     NOTICE_MS = 5000, /* a running agent has seen the order by then */
 };
 
-static int64_t time_in(int dir_fd, const char *name)
+static struct operator_hold load_order(int dir_fd, const char *name, struct arena *memory)
 {
     _cleanup_strbuf_ struct strbuf text = {0};
-    _cleanup_arena_ struct arena memory = {0};
 
     (void)file_read_at(dir_fd, name, RECORD_BYTES_MAX, &text, NULL);
-    return operator_hold_parse(&memory, strbuf_bytes(&text)).since_ms;
+    return operator_hold_parse(memory, strbuf_bytes(&text));
 }
 
-static bool has_agent(int dir_fd)
+static int64_t time_in(int dir_fd, const char *name)
+{
+    _cleanup_arena_ struct arena memory = {0};
+
+    return load_order(dir_fd, name, &memory).since_ms;
+}
+
+char *pause_order_explain_failure(
+    const struct operator_hold *order, const struct operator_hold *taken)
+{
+    _cleanup_free_ char *trouble = text_escaped(bytes_str(taken->trouble));
+
+    if (order->drains && !taken->drains && trouble[0] == '\0') {
+        return xstrdup("not drained, since its agent is older than 0.10.0, or a further order has "
+                       "come; see decree hosts");
+    }
+    if (order->drains && !taken->drains) {
+        return xasprintf(
+            "not drained%s, since %s", taken->is_set ? "" : " and not paused", trouble);
+    }
+    if (!taken->is_set && trouble[0] != '\0') {
+        return xasprintf("unpaused, but out of its balancers until the repair: %s", trouble);
+    }
+    return NULL;
+}
+
+bool state_dir_has_agent(int dir_fd)
 {
     _cleanup_close_ int fd = openat(dir_fd, STATE_LOCK, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
@@ -70,7 +96,7 @@ static int await_agent(int dir_fd, const struct pause_request *q)
 {
     const uint64_t began_ms = clock_boot_ms();
 
-    while (is_pending(dir_fd) && has_agent(dir_fd)) {
+    while (is_pending(dir_fd) && state_dir_has_agent(dir_fd)) {
         const uint64_t waited_ms = clock_boot_ms() - began_ms;
         const bool is_seen = time_in(dir_fd, STATE_PAUSE) >= q->order.since_ms;
 
@@ -80,12 +106,40 @@ static int await_agent(int dir_fd, const struct pause_request *q)
             return EXIT_SAID_NO;
         }
         if (is_seen && waited_ms >= q->wait_ms) {
-            (void)fputs("decree: the agent begins no further change, but a reload or a rollback is "
-                        "still running; see its log\n",
+            (void)fputs("decree: the agent has the order, but a reload, a rollback or a drain has "
+                        "yet to end; see its log\n",
                 stderr);
             return EXIT_WAIT_OVER;
         }
         (void)usleep(LOOK_MS * 1000);
+    }
+    return EXIT_DONE;
+}
+
+/* Returns the exit code. */
+static int judge_drain(int dir_fd, const struct operator_hold *order)
+{
+    _cleanup_arena_ struct arena memory = {0};
+    const struct operator_hold taken = load_order(dir_fd, STATE_PAUSE, &memory);
+
+    if (is_pending(dir_fd) && order->drains) {
+        (void)fputs("decree: this host is not drained, since its agent does not run. It will heed "
+                    "the order at its start\n",
+            stderr);
+        return EXIT_WAIT_OVER;
+    }
+    if (is_pending(dir_fd)) {
+        return EXIT_DONE;
+    }
+    _cleanup_free_ char *failure = pause_order_explain_failure(order, &taken);
+    _cleanup_free_ char *gap = text_escaped(bytes_str(taken.trouble));
+
+    if (failure != NULL) {
+        text_printf(stderr, "decree: this host is %s\n", failure);
+        return EXIT_HOST_REFUSED;
+    }
+    if (gap[0] != '\0') {
+        text_printf(stderr, "untested: %s\n", gap);
     }
     return EXIT_DONE;
 }
@@ -102,10 +156,13 @@ int pause_this_host(const struct cli *cli, const char *state_dir, struct pause_r
         r = write_order(dir_fd, &q.order, &e);
     }
     code = r != 0 ? cmd_fail(r, &e) : await_agent(dir_fd, &q);
+    if (code == EXIT_DONE) {
+        code = judge_drain(dir_fd, &q.order);
+    }
     if (code != EXIT_DONE) {
         return code;
     }
     return cmd_say(cli, json_pack("{s:o}", "pause", operator_hold_json(&q.order)),
-        "This host is %s.%s\n", q.order.is_set ? "paused" : "unpaused",
+        "This host is %s.%s\n", pause_order_word(&q.order),
         is_pending(dir_fd) ? " Its agent does not run, and will heed this at its start." : "");
 }

@@ -18,6 +18,21 @@ int pause_this_host(const struct cli *cli, const char *state_dir, struct pause_r
 /* hosts: {HOST: [GROUP, …]} */
 int pause_hosts(struct cli *cli, json_t *hosts, struct pause_request q);
 
+/* Returns whether an agent runs with this state directory. */
+bool state_dir_has_agent(int dir_fd);
+/* `taken` is the order as the host has carried it out. Returns why the host has not done what the
+ * operator wants, which the caller frees; or NULL. */
+char *pause_order_explain_failure(
+    const struct operator_hold *order, const struct operator_hold *taken);
+
+static inline const char *pause_order_word(const struct operator_hold *order)
+{
+    if (order->drains) {
+        return "paused and drained";
+    }
+    return order->is_set ? "paused" : "unpaused";
+}
+
 /* The newest order wins, and clocks differ. So an order always follows the known order. */
 static inline struct operator_hold pause_order_after(struct operator_hold order, int64_t known_ms)
 {

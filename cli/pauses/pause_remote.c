@@ -11,12 +11,13 @@
 
 enum { TXN_HOSTS_MAX = 50, LOOK_MS = 100, HOSTS_PER_LOOK_MS = 2 };
 
-enum delivery { DELIVERY_DONE, DELIVERY_AWAY, DELIVERY_OPEN, DELIVERIES };
+enum delivery { DELIVERY_DONE, DELIVERY_FAILED, DELIVERY_AWAY, DELIVERY_OPEN, DELIVERIES };
 
 struct target {
     const char *name;
     char *key, *text; /* owned */
-    int64_t since_ms;
+    char *remark;     /* owned; why the drain has failed, or is unproven; or NULL */
+    struct operator_hold order;
     enum delivery delivery;
 };
 
@@ -31,6 +32,7 @@ static void targets_deinit(struct targets *t)
     for (size_t i = 0; i < t->n; i++) {
         free(t->all[i].key);
         free(t->all[i].text);
+        free(t->all[i].remark);
     }
     free(t->all);
 }
@@ -99,6 +101,24 @@ static enum delivery delivery_by(const struct host_record *record, int64_t since
     return DELIVERY_DONE;
 }
 
+static void take_record(struct target *x, const struct host_record *record)
+{
+    x->delivery = delivery_by(record, x->order.since_ms);
+    free(TAKE_PTR(x->remark));
+    if (x->delivery != DELIVERY_DONE) {
+        return;
+    }
+    const struct operator_hold *taken = &record->head.pause;
+    _cleanup_free_ char *gap = text_escaped(bytes_str(taken->trouble));
+
+    x->remark = pause_order_explain_failure(&x->order, taken);
+    if (x->remark != NULL) {
+        x->delivery = DELIVERY_FAILED;
+    } else if (gap[0] != '\0') {
+        x->remark = xasprintf("untested: %s", gap);
+    }
+}
+
 static int add_target(struct targets *t, const char *name, const json_t *groups,
     const struct host_record *record, struct operator_hold order, struct err *reterr)
 {
@@ -114,7 +134,7 @@ static int add_target(struct targets *t, const char *name, const json_t *groups,
     LIST_ADD(t->all, t->n) = (struct target){.name = name,
         .key = xasprintf(SITE_GROUPS "%s" SITE_PAUSE "%s", group, name),
         .text = operator_hold_format(&order),
-        .since_ms = order.since_ms,
+        .order = order,
         .delivery = delivery_by(record, order.since_ms)};
     return 0;
 }
@@ -150,7 +170,7 @@ static int await_agents(struct targets *t, json_t *hosts, uint64_t wait_ms, stru
         r = read_records(t, hosts, &fleet, reterr);
         is_open = false;
         for (struct target *x = t->all; x < t->all + t->n && r == 0; x++) {
-            x->delivery = delivery_by(fleet_find(&fleet, x->name), x->since_ms);
+            take_record(x, fleet_find(&fleet, x->name));
             is_open = is_open || x->delivery == DELIVERY_OPEN;
         }
     }
@@ -159,19 +179,20 @@ static int await_agents(struct targets *t, json_t *hosts, uint64_t wait_ms, stru
 
 /* ---- the result ---- */
 
-static void print_names(const json_t *names, enum delivery delivery, bool is_set)
+static void print_names(
+    const json_t *names, enum delivery delivery, const struct operator_hold *order)
 {
     static const char *const notes[DELIVERIES] = {
         [DELIVERY_AWAY] = "no agent runs there; it gets the order when it returns",
         [DELIVERY_OPEN] =
-            "not confirmed yet; a reload or a rollback may still run. See decree hosts"};
+            "not confirmed yet; a reload, a rollback or a drain may still run. See decree hosts"};
     _cleanup_free_ char *text = names_brief(names);
 
-    if (json_array_size(names) == 0) {
+    if (json_array_size(names) == 0 || delivery == DELIVERY_FAILED) {
         return;
     }
     if (delivery == DELIVERY_DONE) {
-        text_printf(stdout, "%s: %s\n", text, is_set ? "paused" : "unpaused");
+        text_printf(stdout, "%s: %s\n", text, pause_order_word(order));
     } else {
         text_printf(stdout, "%s: %s\n", text, notes[delivery]);
     }
@@ -179,8 +200,10 @@ static void print_names(const json_t *names, enum delivery delivery, bool is_set
 
 static int conclude(const struct targets *t, const struct operator_hold *order)
 {
-    static const char *const fields[DELIVERIES] = {"done", "silent", "unconfirmed"};
-    static const int codes[DELIVERIES] = {EXIT_DONE, EXIT_DONE, EXIT_WAIT_OVER};
+    static const char *const fields[DELIVERIES] = {"done", "failed", "silent", "unconfirmed"};
+    /* A silent host may still have visitors. */
+    const int codes[DELIVERIES] = {
+        EXIT_DONE, EXIT_HOST_REFUSED, order->drains ? EXIT_WAIT_OVER : EXIT_DONE, EXIT_WAIT_OVER};
     json_auto_t *json = json_pack("{s:o}", "pause", operator_hold_json(order));
     int code = EXIT_DONE;
 
@@ -190,13 +213,19 @@ static int conclude(const struct targets *t, const struct operator_hold *order)
         for (size_t i = 0; i < t->n; i++) {
             if (t->all[i].delivery == d) {
                 json_array_append_new(names, text_json(t->all[i].name));
-                code = codes[d];
+                code = MAX(code, codes[d]);
             }
         }
         if (t->cli->format != OUTPUT_JSON) {
-            print_names(names, d, order->is_set);
+            print_names(names, d, order);
         }
         json_object_set_new(json, fields[d], names);
+    }
+    (void)fflush(stdout);
+    for (size_t i = 0; i < t->n; i++) {
+        if (t->all[i].remark != NULL) {
+            text_printf(stderr, "%s: %s\n", t->all[i].name, t->all[i].remark);
+        }
     }
     if (t->cli->format == OUTPUT_JSON) {
         cmd_print_json(json);
@@ -223,6 +252,6 @@ int pause_hosts(struct cli *cli, json_t *hosts, struct pause_request q)
     if (r != 0) {
         return cmd_fail(r, &e);
     }
-    (void)send_for(&t, DELIVERY_DONE, add_removal, NULL); /* an old order has no effect */
+    (void)send_for(&t, DELIVERY_FAILED, add_removal, NULL); /* an old order has no effect */
     return conclude(&t, &q.order);
 }

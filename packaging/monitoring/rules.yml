@@ -248,6 +248,18 @@ groups:
             These hosts get no changes. "decree hosts --state silent" lists them. Start
             decreed-agent there, or run "decree hosts forget --state silent" if they are gone.
 
+      - alert: DecreeRebootStalled
+        expr: |
+          max without (instance, state) ((decree_host_reboot_seconds{job=~"decree.*"} > 1800
+            or decree_host_reboot_seconds{job=~"decree.*",state="failed"})
+            and on (job, instance) etcd_server_has_leader == 1)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.host }} has not finished its reboot, and holds back all further reboots.'
+          description: >-
+            It may be out of its balancers. "decree hosts show {{ $labels.host }}" says what fails, or what it waits for.
+
       - alert: DecreeHostsPaused
         expr: |
           time() - min without (instance) (decree_hosts_paused_since_timestamp_seconds{job=~"decree.*"} > 0

@@ -307,3 +307,20 @@ tests:
       - expr: count(ALERTS{alertname="DecreeApplyFailed",alertstate="firing"})
         eval_time: 15m
         exp_samples: [{labels: '{}', value: 1}]
+
+  - interval: 1m
+    input_series:
+      - series: decree_host_reboot_seconds{job="decree",instance="a",host="web1",state="rebooting"}
+        values: 0+60x60
+      - series: decree_host_reboot_seconds{job="decree",instance="a",host="web2",state="failed"}
+        values: _x10 0+60x50
+      - series: etcd_server_has_leader{job="decree",instance="a"}
+        values: 1x60
+    alert_rule_test: [{alertname: DecreeRebootStalled, eval_time: 9m, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="DecreeRebootStalled",alertstate="firing"})
+        eval_time: 15m
+        exp_samples: [{labels: '{}', value: 1}]
+      - expr: count(ALERTS{alertname="DecreeRebootStalled",alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{labels: '{}', value: 2}]

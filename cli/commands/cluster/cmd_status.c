@@ -28,6 +28,7 @@
 #include "stale_rosters.h"
 #include "status_brief.h"
 #include "status_own_host.h"
+#include "reboot_words.h"
 #include "table.h"
 
 /* The answers so far. */
@@ -492,6 +493,7 @@ static void print_jobs_and_locks(struct cli *cli, bool has_listed_jobs)
         jobs_print_troubled(cli);
     }
     lasting_locks_print_gone(cli->rpc);
+    reboot_words_print_holders(cli);
 }
 
 static void print_expiring_tokens(struct rpc_request *list)

@@ -4,15 +4,12 @@
 
 #include "clock.h"
 #include "coordinate_commands.h"
-#include "crc32c.h"
-#include "file.h"
 #include "keys_commands.h"
 #include "lasting_lock.h"
 #include "run_as.h"
 
 enum {
     GROUP_TTL_MS = 10 * 60 * 1000, /* the longest lease that an agent's login gets */
-    MACHINE_ID_BYTES_MAX = 64,
 };
 
 struct wishes {
@@ -112,25 +109,6 @@ static int run_contender(struct cli *cli, const struct args *args)
 
 /* ---- a lock of this host ---- */
 
-/* Two hosts may share a name, and clones may share a machine id. Both must match. */
-static bool is_same_host(const json_t *a, const json_t *b)
-{
-    return strcmp(v3_text(a, "host"), v3_text(b, "host")) == 0 &&
-        strcmp(v3_text(a, "machine"), v3_text(b, "machine")) == 0;
-}
-
-static json_t *host_contender(const struct cli *cli, int64_t limit)
-{
-    _cleanup_free_ char *agent = lock_host_name(cli);
-    _cleanup_strbuf_ struct strbuf id = {0};
-    json_t *self = lock_contender(limit);
-
-    (void)file_read("/etc/machine-id", MACHINE_ID_BYTES_MAX, &id, NULL);
-    json_object_set_new(self, "machine", json_sprintf("%08x", crc32c(0, id.data, id.len)));
-    field_set_text(self, "agent", agent);
-    return self;
-}
-
 /* Takes over the place of this host. If there is none, l->session stays NULL. */
 static int resume_place(struct lock *l, const json_t *self, struct err *reterr)
 {
@@ -140,10 +118,10 @@ static int resume_place(struct lock *l, const json_t *self, struct err *reterr)
     v3_for_each (kv, json_object_get(queue, "kvs")) {
         json_auto_t *contender = lock_value(kv);
 
-        if (is_same_host(contender, self) && v3_uint(kv, "lease") == 0) {
+        if (lasting_lock_is_same_host(contender, self) && v3_uint(kv, "lease") == 0) {
             return lasting_lock_resume(l, kv, reterr);
         }
-        if (is_same_host(contender, self)) {
+        if (lasting_lock_is_same_host(contender, self)) {
             _cleanup_free_ char *value = json_dumps(contender, JSON_COMPACT);
 
             l->stays = true;
@@ -183,7 +161,7 @@ static int run_group(struct cli *cli, const struct args *args)
     struct guard_result result = {0};
     _cleanup_(wishes_deinit) struct wishes wishes = {0};
     int r = read_flags(args, &l, &wishes, &e);
-    json_auto_t *self = host_contender(cli, wishes.limit);
+    json_auto_t *self = lasting_lock_contender(cli, wishes.limit);
     _cleanup_free_ char *value = json_dumps(self, JSON_COMPACT);
 
     r = r != 0 ? r : resume_place(&l, self, &e);

@@ -17,7 +17,8 @@ static bool is_contender(const char *key, const char *last_part, uint64_t lease)
     char *end;
 
     if (lease == 0) { /* a holder with --ttl none */
-        return bytes_starts_with(bytes_str(key), BYTES_LITERAL(LOCK_GROUPS));
+        return bytes_starts_with(bytes_str(key), BYTES_LITERAL(LOCK_GROUPS)) &&
+            strstr(key, LOCK_REBOOT_LOG) == NULL;
     }
     return strtoull(last_part, &end, 16) == lease && *end == '\0';
 }

@@ -1,10 +1,13 @@
 /* once: reads the flags, takes the turn (once_turn.c), and runs the command (once_run.c). */
 #include <errno.h>
+#include <fcntl.h>
+#include <sys/file.h>
 
 #include "coordinate_commands.h"
 #include "duration.h"
 #include "login.h"
 #include "once_job.h"
+#include "fleet_keys.h"
 #include "run_as.h"
 
 static const struct duration_rule every_rule = {
@@ -74,9 +77,23 @@ static int read_flags(
     return args_duration(args, FLAG_LOCK_TTL, &j->lock.ttl_ms, reterr);
 }
 
+/* A reboot waits until no job has this file locked. A job that begins just before the shutdown waits
+ * here, so it takes no run that it could not finish. Returns the descriptor, or -1 for a user other
+ * than root, and on a host without Decree's units. */
+static int delay_reboots(void)
+{
+    const int fd = open(FLEET_JOBS_FILE, O_RDONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+
+    if (fd >= 0) {
+        (void)flock(fd, LOCK_SH);
+    }
+    return fd;
+}
+
 static int run_once(struct cli *cli, const struct args *args)
 {
     uint64_t called_ms = clock_boot_ms();
+    _cleanup_close_ int jobs_fd = delay_reboots();
     bool is_quiet = isatty(STDERR_FILENO) != 1; /* cron mails each line */
     _cleanup_free_ char *scope = xasprintf(JOB_KEYS "%s", args->words[0]);
     _cleanup_free_ char *queue = xasprintf("%s" JOB_QUEUE, scope);

@@ -1,69 +1,31 @@
-/* pause and unpause: finds the hosts that the command line names. */
+/* pause and unpause: reads the flags, and chooses between the named hosts and this host. */
 #include <errno.h>
 
 #include "deploy_commands.h"
-#include "groups.h"
 #include "hold_order.h"
+#include "host_choice.h"
 #include "pause_orders.h"
-#include "site_keys.h"
 #include "this_host.h"
 
-enum { WAIT_MS = 60 * 1000 };
-
-static int select_group(json_t *all, const char *group, json_t *ret, struct err *reterr)
-{
-    const size_t n_before = json_object_size(ret);
-    const char *name;
-    json_t *groups;
-
-    json_object_foreach(all, name, groups)
-    {
-        if (groups_index(groups, group) >= 0) {
-            json_object_set(ret, name, groups);
-        }
-    }
-    if (json_object_size(ret) == n_before) {
-        return err_set(reterr, -EINVAL, "no host is in the group \"%s\"; see decree group", group);
-    }
-    return 0;
-}
-
-static int select_hosts(struct cli *cli, const struct args *args, json_t *ret, struct err *reterr)
-{
-    json_auto_t *all = NULL;
-    int r = groups_read_hosts(cli->rpc, &all, reterr);
-
-    if (r == V3_REFUSED) {
-        err_prefix(reterr,
-            "a name needs the role root or " SITE_DEPLOY_ROLE " (for this host, give no name)");
-    }
-    if (r == 0 && args_has(args, FLAG_ONLY_GROUP)) {
-        r = select_group(all, args->values[FLAG_ONLY_GROUP], ret, reterr);
-    }
-    for (int i = 0; i < args->n_words && r == 0; i++) {
-        if (json_object_set(ret, args->words[i], json_object_get(all, args->words[i])) < 0) {
-            r = err_set(reterr, -EINVAL,
-                "no group has a host \"%s\"; see decree group. For a whole group, add --group. For "
-                "a host without a group, run the command on the host itself, without a name",
-                args->words[i]);
-        }
-    }
-    return r;
-}
+constexpr uint64_t WAIT_MS = 60 * 1000;
+/* A drain may have to wait for other hosts. */
+constexpr uint64_t DRAIN_WAIT_MS = 15 * 60 * 1000;
 
 static int run(struct cli *cli, const struct args *args, bool is_set)
 {
-    const bool is_local = args->n_words == 0 && !args_has(args, FLAG_ONLY_GROUP);
+    const bool is_local = host_choice_is_this_host(args);
     const char *state_dir = args->values[FLAG_STATE_DIR];
     _cleanup_err_ struct err e = {0};
     _cleanup_arena_ struct arena memory = {0};
     json_auto_t *hosts = json_object();
-    struct pause_request q = {.wait_ms = WAIT_MS};
+    struct pause_request q = {.wait_ms = args_has(args, FLAG_DRAIN) ? DRAIN_WAIT_MS : WAIT_MS};
     int r = hold_order_read(args, is_set, &memory, &q.order, &e);
 
     if (r != 0) {
         return cmd_fail(r, &e);
     }
+    q.order.drains = args_has(args, FLAG_DRAIN);
+    q.order.is_forced = args_has(args, FLAG_FORCE);
     r = args_duration(args, FLAG_WAIT_TIMEOUT, &q.wait_ms, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
@@ -76,7 +38,7 @@ static int run(struct cli *cli, const struct args *args, bool is_set)
         r = err_set(&e, -EINVAL, "--state-dir is for this host, so give no name and no group");
         return cmd_fail(r, &e);
     }
-    r = select_hosts(cli, args, hosts, &e);
+    r = host_choice_read(cli, args, hosts, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }
@@ -95,7 +57,9 @@ static int run_unpause(struct cli *cli, const struct args *args)
 }
 
 static const struct flag_text flag_texts[] = {{FLAG_ONLY_GROUP, "all hosts of this group"},
-    {FLAG_WAIT_TIMEOUT, "how long to wait for the agents; then exit with 7 [1m]"}, {.help = NULL}};
+    {FLAG_WAIT_TIMEOUT, "how long to wait for the agents; then exit with 7 [1m; 15m with --drain]"},
+    {FLAG_FORCE, "let a drained host in, although its services do not work as before"},
+    {.help = NULL}};
 
 const struct command cmd_pause = {
     .name = "pause",
@@ -104,8 +68,11 @@ const struct command cmd_pause = {
     .details = "Without a name it pauses this host, and needs no store. A paused host changes no\n"
                "file and reloads nothing, also after a reboot. It keeps verifying and announcing\n"
                "its services. If it tests the version of a running apply, it rolls back first.\n"
-               "When the command has ended with 0, you can edit the files by hand.\n",
-    .flags = {FLAG(REASON), FLAG(HOLD_FOR), FLAG(ONLY_GROUP), FLAG(WAIT_TIMEOUT), FLAG(STATE_DIR)},
+               "When the command has ended with 0, you can edit the files by hand.\n"
+               "With --drain, the host also leaves its balancers and the catalog, and the command\n"
+               "ends when the drain has passed. It exits with 6 if no other host is well.\n",
+    .flags = {FLAG(REASON), FLAG(DRAIN), FLAG(HOLD_FOR), FLAG(ONLY_GROUP), FLAG(WAIT_TIMEOUT),
+        FLAG(STATE_DIR)},
     .flag_texts = flag_texts,
     .run = run_pause,
 };
@@ -114,8 +81,10 @@ const struct command cmd_unpause = {
     .name = "unpause",
     .usage = "[HOST...]",
     .summary = "end decree pause: the host takes the current version, and reloads",
-    .details = "Without a name it means this host, and needs no store.\n",
-    .flags = {FLAG(ONLY_GROUP), FLAG(WAIT_TIMEOUT), FLAG(STATE_DIR)},
+    .details = "Without a name it means this host, and needs no store. A drained host returns\n"
+               "when it has the current version, and its services work as they did before. If a\n"
+               "service fails, the exit code is 6, and the host returns after the repair.\n",
+    .flags = {FLAG(FORCE), FLAG(ONLY_GROUP), FLAG(WAIT_TIMEOUT), FLAG(STATE_DIR)},
     .flag_texts = flag_texts,
     .run = run_unpause,
 };

@@ -17,19 +17,29 @@
 /* ---- the list ---- */
 
 /* Applies --since and --limit. */
-static int shorten_list(const struct args *args, struct site_state *s, struct err *reterr)
+static int shorten_list(
+    const struct args *args, struct site_state *s, struct reboot_log *reboots, struct err *reterr)
 {
     int64_t since_ms = 0, limit = 0;
-    size_t n = 0;
+    size_t n = 0, n_reboots = 0;
 
     if (args_since(args, &since_ms, reterr) < 0 ||
         args_int64(args, FLAG_RECORDS, &limit, reterr) < 0) {
         return -EINVAL;
     }
-    while (n < s->timeline.n && s->timeline.entries[n].record.time_ms >= since_ms) {
-        n++;
+    while (limit <= 0 || n + n_reboots < (size_t)limit) {
+        const int64_t entry_ms = n < s->timeline.n ? s->timeline.entries[n].record.time_ms : -1;
+        const int64_t reboot_ms =
+            n_reboots < reboots->n ? reboots->entries[n_reboots].status.order_ms : -1;
+
+        if (MAX(entry_ms, reboot_ms) < since_ms) {
+            break;
+        }
+        n_reboots += reboot_ms >= entry_ms;
+        n += reboot_ms < entry_ms;
     }
-    s->timeline.n = limit > 0 ? MIN(n, (size_t)limit) : n;
+    s->timeline.n = n;
+    reboots->n = n_reboots;
     return 0;
 }
 
@@ -194,6 +204,7 @@ static int show_log(struct cli *cli, const struct args *args, bool is_short_form
     _cleanup_err_ struct err e = {0};
     _cleanup_site_state_ struct site_state s = {.is_linearizable = true};
     json_auto_t *lists = json_pack("{s:[], s:[], s:[]}", "versions", "unwritten", "restarts");
+    _cleanup_(reboot_log_deinit) struct reboot_log reboots = {};
     int64_t number = 0;
     int r = read_number(args, &number, &e);
 
@@ -208,8 +219,11 @@ static int show_log(struct cli *cli, const struct args *args, bool is_short_form
     if (r != 0) {
         return cmd_fail(r, &e);
     }
+    if (number == 0) {
+        reboot_log_read(cli->rpc, &reboots);
+    }
     r = number != 0 ? show_version(cli, &s, number, is_brief, lists, &e)
-                    : shorten_list(args, &s, &e);
+                    : shorten_list(args, &s, &reboots, &e);
     if (r != 0) {
         return cmd_fail(r, &e);
     }
@@ -217,9 +231,10 @@ static int show_log(struct cli *cli, const struct args *args, bool is_short_form
         (void)add_json(lists, &s.timeline.entries[i]);
     }
     if (cli->format == OUTPUT_JSON) {
+        (void)json_object_set_new(lists, "reboots", reboot_log_json(&reboots));
         cmd_print_json(lists);
     } else if (number == 0) {
-        site_history_print(&s);
+        site_history_print(&s, &reboots);
     }
     return EXIT_DONE;
 }
@@ -239,10 +254,10 @@ const struct command cmd_log_of_site = {.name = "log", .run = run_log_of_site};
 const struct command cmd_site_log = {
     .name = "site log",
     .usage = "[VERSION]",
-    .summary = "list the last applies and restarts, or show all about one version",
-    .details = "The store keeps the last 20 versions, 20 failed applies and 20 restarts. With\n"
-               "VERSION it shows the changes and the result of each host, also for each failed\n"
-               "apply that would have written this version.\n",
+    .summary = "list the last applies, restarts and reboots, or show all about one version",
+    .details = "The store keeps the last 20 versions, 20 failed applies and 20 restarts, and\n"
+               "20 reboots of each group. With VERSION it shows the changes and the result of\n"
+               "each host, also for each failed apply that would have written this version.\n",
     .flags = {FLAG(SINCE)},
     .run = run_log,
 };

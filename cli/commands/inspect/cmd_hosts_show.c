@@ -7,6 +7,7 @@
 #include "host_rows.h"
 #include "host_view.h"
 #include "inspect_commands.h"
+#include "reboot_words.h"
 #include "shell_word.h"
 #include "site_words.h"
 #include "table.h"
@@ -47,6 +48,10 @@ static void print_head(const struct shown_host *h)
     print_field("groups", cmd_join(groups, ", "));
     print_field("address", xstrdup(head->address));
     print_field("labels", xstrdup(head->labels));
+    print_field("reboot", reboot_words_describe(&head->reboot));
+    if (head->reboot.result != REBOOT_DONE) {
+        print_field("earlier", reboot_words_describe(&head->last_boot));
+    }
 }
 
 static char *time_of(int64_t time_ms)

@@ -12,6 +12,7 @@
 #include "inspect_commands.h"
 #include "job_record.h"
 #include "job_rows.h"
+#include "reboot_words.h"
 #include "replace.h"
 #include "shell_word.h"
 #include "site_words.h"
@@ -217,8 +218,10 @@ static void name_left_setups(const struct fleet *fleet, const char *service)
 static void print_past(
     struct cli *cli, const struct fleet *fleet, const struct args *args, bool is_well)
 {
+    const bool has_bad_boot = reboot_words_print_failed(fleet);
+
     name_left_setups(fleet, args->n_words > 1 ? args->words[1] : NULL);
-    show_failed_apply(cli->rpc, fleet, args, is_well);
+    show_failed_apply(cli->rpc, fleet, args, is_well && !has_bad_boot);
     if (fleet->has_majority) {
         failed_checks_show_dry_run(cli->rpc, fleet, args->n_words > 1 ? args->words[1] : NULL);
     }

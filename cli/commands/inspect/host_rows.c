@@ -81,6 +81,19 @@ static void note_absence(struct host_row *row, const struct host_absence *absenc
     row->has_absence = true;
 }
 
+/* A reboot explains a silence, a pause or a failure, so it comes first. */
+static void note_reboot(struct host_row *row, const struct reboot_status *reboot)
+{
+    _cleanup_free_ char *sentence = reboot_status_sentence(reboot);
+
+    if (row->reason[0] != '\0') {
+        (void)json_array_insert_new(row->notes, 0, text_json(row->reason));
+    }
+    free(row->reason);
+    row->reason = xasprintf("reboot by %s: %s", reboot->by, sentence);
+    row->has_absence = true;
+}
+
 static const char *way_to_pin(const struct host_head *head)
 {
     return head->groups.n > 0 ? "the next signed apply pins it"
@@ -143,6 +156,9 @@ static struct host_row judge(const struct site_state *site, const struct host_re
     }
     if (host->is_alive && host->head.absence.state != ABSENCE_NONE) {
         note_absence(&row, &host->head.absence);
+    }
+    if (reboot_is_under_way(&host->head.reboot)) {
+        note_reboot(&row, &host->head.reboot);
     }
     return row;
 }

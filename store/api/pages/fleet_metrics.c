@@ -139,7 +139,7 @@ static void name_if_absent(struct fleet_metrics *m, const struct host_head *host
     strbuf_printf(&m->absent, ",state=\"%s\"} 1\n", is_silent ? "silent" : "paused");
 }
 
-/* A host without an agent has lost its drain's file, whatever its record says. */
+/* The record of a host without an agent may be outdated. */
 static void name_if_drained(struct fleet_metrics *m, const struct host_head *host)
 {
     const uint64_t since_ms = (uint64_t)host->absence.since_ms;
@@ -155,6 +155,23 @@ static void name_if_drained(struct fleet_metrics *m, const struct host_head *hos
     strbuf_append_char(&m->drained, ',');
     add_label(&m->drained, "reason", host_absence_causes[host->absence.cause]);
     strbuf_printf(&m->drained, "} %" PRIu64 "\n", (m->now_ms - MIN(m->now_ms, since_ms)) / 1000);
+}
+
+/* Such a host holds the locks for reboots, also if it never returns from its boot. */
+static void name_if_rebooting(struct fleet_metrics *m, const struct host_head *host)
+{
+    const struct reboot_status *reboot = &host->reboot;
+    const uint64_t since_ms = MIN(m->now_ms, (uint64_t)reboot->since_ms);
+
+    if (!reboot_is_under_way(reboot) || reboot->phase == REBOOT_QUEUED ||
+        m->n_rebooting++ >= FLEET_TROUBLES_MAX) {
+        return;
+    }
+    strbuf_append_str(&m->rebooting, "decree_host_reboot_seconds{");
+    add_label(&m->rebooting, "host", host->name);
+    strbuf_append_char(&m->rebooting, ',');
+    add_label(&m->rebooting, "state", reboot_status_word(reboot));
+    strbuf_printf(&m->rebooting, "} %" PRIu64 "\n", (m->now_ms - since_ms) / 1000);
 }
 
 static void add_sign_of_life(struct fleet_metrics *m, struct bytes name)
@@ -184,6 +201,7 @@ static void add_host(struct fleet_metrics *m, const struct kv *kv, struct strbuf
     if (is_own && strlen(host.name) <= LABEL_BYTES_MAX) {
         name_if_absent(m, &host);
         name_if_drained(m, &host);
+        name_if_rebooting(m, &host);
     }
     update_counts_add(&m->updates, &host.updates);
     m->n_hosts++;
@@ -265,6 +283,12 @@ void fleet_metrics_write(const struct fleet_metrics *m, struct strbuf *out)
     job_metrics_write(&m->jobs, out);
     write_updates(&m->updates, out);
     write_drains(m, out);
+    if (m->n_rebooting > 0) {
+        strbuf_append_str(out,
+            "# HELP decree_host_reboot_seconds Time that a rebooting host has spent in its step.\n"
+            "# TYPE decree_host_reboot_seconds gauge\n");
+        strbuf_append_bytes(out, strbuf_bytes(&m->rebooting));
+    }
     if (m->n_absent > 0) {
         strbuf_append_str(out,
             "# HELP decree_host_absent Silent and paused hosts, which take no changes.\n"
@@ -309,4 +333,5 @@ void fleet_metrics_deinit(struct fleet_metrics *m)
     strbuf_deinit(&m->alive);
     strbuf_deinit(&m->absent);
     strbuf_deinit(&m->drained);
+    strbuf_deinit(&m->rebooting);
 }

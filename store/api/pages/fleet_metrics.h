@@ -39,6 +39,8 @@ struct fleet_metrics {
     size_t n_absent;
     struct strbuf drained; /* the series of hosts that are out of their balancers */
     size_t n_drained;
+    struct strbuf rebooting; /* the series of hosts that hold back other reboots */
+    size_t n_rebooting;
 };
 
 void fleet_metrics_deinit(struct fleet_metrics *m);

@@ -27,7 +27,7 @@ SYSTEMD = "/lib/systemd/systemd"
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LANG": "C.UTF-8"}
 NAMESPACES = ["--pid", "--mount", "--uts", "--net", "--ipc", "--cgroup"]
 # Namespaces do not confine these capabilities.
-CONFINED = ["setpriv", "--bounding-set=-sys_time,-sys_module,-sys_rawio,-syslog,-wake_alarm,"
+CONFINED = ["setpriv", "--bounding-set=-sys_boot,-sys_time,-sys_module,-sys_rawio,-syslog,-wake_alarm,"
             "-audit_control,-audit_read,-audit_write,-mac_admin"]
 NUMBERS = itertools.cycle(range(1, 250))
 ROOT = os.environ.get("DECREE_HOST_ROOT", "/")  # such as another release of Debian

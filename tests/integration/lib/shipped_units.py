@@ -12,8 +12,9 @@ WAIT_S = 60
 def copy_programs(host, programs=None, source=TOP):
     for name in "decree", "decreed", "decreed-agent", "decreed-trial":
         host.copy(f"{programs}/{name}" if programs else program(name), "/usr/bin/" if name == "decree" else "/usr/sbin/")
-    for unit in glob.glob(f"{source}/packaging/systemd/decreed*"):
-        host.copy(unit, "/lib/systemd/system/")
+    for unit in glob.glob(f"{source}/packaging/systemd/decree*"):
+        if "backup" not in unit:
+            host.copy(unit, "/lib/systemd/system/")
 
 
 def install(host, options="secure = yes\n", **release):

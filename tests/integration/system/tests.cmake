@@ -4,6 +4,7 @@ set_property(TEST integration/first_installation APPEND PROPERTY ENVIRONMENT DEC
 decree_integration_test(first_options)
 decree_integration_test(install_histories RELEASE programs TIMEOUT 1800)
 decree_integration_test(install_hosts RELEASE programs TIMEOUT 1800)
+decree_integration_test(reboots LONG NEEDS decreed-trial TIMEOUT 1800)
 decree_integration_test(skips)
 decree_integration_test(ssh_lockout)
 decree_integration_test(ssh_lockout_hosts LONG RELEASE programs TIMEOUT 1800)

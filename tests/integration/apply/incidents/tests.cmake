@@ -1,5 +1,6 @@
 decree_integration_test(drains)
 decree_integration_test(drain_health)
+decree_integration_test(drained_pauses)
 decree_integration_test(failed_unit)
 decree_integration_test(hosts_status_why)
 decree_integration_test(paused_hosts)
