@@ -2,7 +2,7 @@ set(layers . text os tls keys)
 
 decree_library(base
     SOURCES
-        alloc.c arena.c buf.c bytes.c err.c grpc.c hmap.c log.c log_journal.c release.c
+        alloc.c arena.c buf.c bytes.c diagnostic.c err.c grpc.c hmap.c log.c log_journal.c release.c
         text/base64.c text/codec.c text/crc32c.c text/duration.c text/quantity.c text/str_list.c text/suggest.c
         text/escape.c text/ini_file.c text/long_numbers.c text/name_map.c text/name_set.c
         text/lfs_pointer.c text/numbering.c text/saved_text.c
@@ -56,6 +56,7 @@ decree_unit_test(base LIBS decree_base)
 decree_unit_test(bound_socket LIBS decree_base)
 decree_unit_test(catalog_memory LIBS decree_catalog)
 decree_unit_test(catalog_records LIBS decree_catalog)
+decree_unit_test(diagnostic LIBS decree_base)
 decree_unit_test(duration LIBS decree_base)
 decree_unit_test(kept_lines LIBS decree_base)
 decree_unit_test(log LIBS decree_base)

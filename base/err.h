@@ -122,6 +122,7 @@ struct err {
     int code;
     char *text; /* owned; NULL while there is no error */
     int cause;  /* if `code` is only the outcome of a request: the code of its reply; else 0 */
+    struct diagnostic *parts; /* owned; the text in its parts (diagnostic.h), or NULL with it */
 };
 
 /* Fills e like `from`, and returns its code. */

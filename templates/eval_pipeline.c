@@ -24,7 +24,7 @@ static bool eval_operand(struct render *r, const struct value *dot, const struct
 bool eval_step(struct render *r)
 {
     decree_assert(r->depth > 0 && r->at != NULL);
-    return render_steps_left(r, 1) || render_fail(r, "%s", strbuf_cstr(&r->call_error));
+    return render_steps_left(r, 1) || render_fail_call(r, NULL);
 }
 
 bool eval_enter(struct render *r)
@@ -73,18 +73,6 @@ bool eval_assign(struct render *r, struct bytes name, const struct value *v)
 
 /* ---- calls ---- */
 
-/* The advice for a parameter of the type int that gets another type. */
-static const char *int_hint(char param, enum value_type type)
-{
-    decree_assert(!param_accepts(param, type));
-    if (param != 'i') {
-        return "";
-    }
-    return type == VALUE_STRING ? "; use atoi"
-        : type == VALUE_FLOAT   ? "; use atoi (printf \"%.0f\" …)"
-                                : "";
-}
-
 /* Nobody quotes the ports in a list, so the functions on texts take them too. */
 static bool make_texts(struct render *r, char param, struct value *v)
 {
@@ -122,14 +110,19 @@ static bool convert_arg(struct render *r, char param, struct value *v)
 
     decree_assert(param != 0 && param != '.');
     if (v->is_of_yaml && !make_texts(r, param, v)) {
-        return render_fail(r, "%s", strbuf_cstr(&r->call_error));
+        return render_fail_call(r, NULL);
     }
     if (param_accepts(param, v->type)) {
         return true;
     }
+    if (param == 'i' && (v->type == VALUE_STRING || v->type == VALUE_FLOAT)) {
+        return render_fail(r, "expected %s, got %s; use %s", param_type_name(param),
+            value_type_name(v->type),
+            v->type == VALUE_STRING ? "atoi" : "atoi (printf \"%.0f\" …)");
+    }
     if (v->type != VALUE_NONE) {
-        return render_fail(r, "expected %s, got %s%s", param_type_name(param),
-            value_type_name(v->type), int_hint(param, v->type));
+        return render_fail(
+            r, "expected %s, got %s", param_type_name(param), value_type_name(v->type));
     }
     if (param == 's' || param == 'i') {
         return render_fail(r, "expected %s, but there is no value", param_type_name(param));
@@ -227,7 +220,7 @@ static bool eval_call(struct render *r, const struct value *dot, const struct fu
         args = arena_calloc(&r->arena, call.n, sizeof(*args));
         if (args == NULL) {
             (void)call_fail_memory(r);
-            return render_fail(r, "%s", strbuf_cstr(&r->call_error));
+            return render_fail_call(r, NULL);
         }
     }
     for (const struct node *arg = ops->args; arg != NULL; arg = arg->next, i++) {
@@ -246,7 +239,7 @@ static bool eval_call(struct render *r, const struct value *dot, const struct fu
     call.args = args;
     strbuf_clear(&r->scratch);
     if (!render_steps_left(r, call_steps(&call)) || !fn->run(r, &call, ret)) {
-        return render_fail(r, "%s: %s", fn->name, strbuf_cstr(&r->call_error));
+        return render_fail_call(r, fn->name);
     }
     observe_call(r, fn, &call, ret);
     return true;
@@ -283,7 +276,7 @@ static bool eval_entry(
     if (r->t->syntax.fails_on_missing_field) {
         return render_fail(r, "the map has no entry %.*s", TEXT_ARG(name));
     }
-    return return_missing(r, m, ret) || render_fail(r, "%s", strbuf_cstr(&r->call_error));
+    return return_missing(r, m, ret) || render_fail_call(r, NULL);
 }
 
 /* Yields v.name: a method of a time, a half of a pair, or an entry of a map. n: the whole path. */

@@ -4,6 +4,7 @@
  * support here ends the render, so that no file changes silently. */
 #include "format.h"
 
+#include <errno.h>
 #include <math.h>
 #include <stdio.h>
 
@@ -14,7 +15,7 @@ struct formatter {
     struct strbuf *out;
     size_t size_max;
     bool failed; /* nothing more is written */
-    struct strbuf *refused;
+    struct err *refused;
     struct bytes directive; /* as written, for messages */
     char verb;
     bool minus, plus, zero, has_width, has_prec;
@@ -112,8 +113,12 @@ static void refuse(struct formatter *f, const char *what)
 {
     decree_assert(f->refused != NULL); /* only printf refuses */
     if (!f->failed) {
-        strbuf_append_bytes(f->refused, f->directive);
-        strbuf_append_str(f->refused, what);
+        struct diagnostic d = diagnostic_fixed(NOWHERE, what);
+        _cleanup_free_ char *cause =
+            xasprintf("%.*s%s", (int)f->directive.len, (const char *)f->directive.data, d.cause);
+
+        diagnostic_set(&d.cause, cause);
+        (void)err_take(f->refused, -EINVAL, d);
         f->failed = true;
     }
 }
@@ -413,12 +418,12 @@ static void write_extra(struct formatter *f, const struct value *args, size_t n)
 }
 
 bool format_printf(struct strbuf *out, size_t size_max, struct bytes format,
-    const struct value *args, size_t n, struct strbuf *ret_refused)
+    const struct value *args, size_t n, struct err *ret_refused)
 {
     struct formatter f = {.out = out, .size_max = size_max, .refused = ret_refused};
     size_t at = 0, arg = 0;
 
-    decree_assert(ret_refused->len == 0);
+    decree_assert(ret_refused->code == 0);
     while (!f.failed) {
         size_t percent = bytes_find(format, BYTES_LITERAL("%"), at);
 

@@ -3,6 +3,7 @@
 #define DECREE_TEMPLATES_FORMAT_H
 
 #include "buf.h"
+#include "diagnostic.h"
 #include "value.h"
 
 enum {
@@ -20,6 +21,6 @@ bool format_values(struct strbuf *out, size_t size_max, enum format_style style,
 /* Likewise, by a format. Also returns false for an unsupported directive and then fills
  * ret_refused, which must be empty, with the directive and its substitute. */
 bool format_printf(struct strbuf *out, size_t size_max, struct bytes format,
-    const struct value *args, size_t n, struct strbuf *ret_refused);
+    const struct value *args, size_t n, struct err *ret_refused);
 
 #endif

@@ -59,7 +59,7 @@ const char *function_substitute(enum template_dialect dialect, struct bytes name
 /* function_advice.c */
 /* For a keyword of Jinja, such as endif: the text to write instead. NULL for other names. */
 const char *function_keyword_for(struct bytes name);
-/* The end of the error for a name that `find` does not know, the caller's; or NULL. */
+/* The remedy for a name that `find` does not know, the caller's; or NULL. */
 char *function_advise(const struct function *(*find)(struct bytes name), struct bytes name);
 
 /* Returns the name of a parameter's type, for messages. */

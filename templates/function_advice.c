@@ -107,7 +107,7 @@ char *function_advise(const struct function *(*find)(struct bytes name), struct 
     const char *similar = find_similar(find, typed);
 
     if (habit != NULL) {
-        return xasprintf("; write %s", habit);
+        return xasprintf("write %s", habit);
     }
-    return similar != NULL ? xasprintf("; did you mean %s?", similar) : NULL;
+    return similar != NULL ? xasprintf("did you mean %s?", similar) : NULL;
 }

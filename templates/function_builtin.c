@@ -17,14 +17,16 @@ static bool function_print(struct render *r, const struct call *c, struct value 
 
 static bool function_printf(struct render *r, const struct call *c, struct value *ret)
 {
+    _cleanup_err_ struct err error = {0};
     size_t room = render_memory_left(r);
     bool complete;
 
     decree_assert(c->n > 0 && c->args[0].type == VALUE_STRING);
-    strbuf_clear(&r->call_error);
-    complete =
-        format_printf(&r->scratch, room, c->args[0].u.s, c->args + 1, c->n - 1, &r->call_error);
-    return r->call_error.len == 0 && return_scratch(r, complete, ret);
+    complete = format_printf(&r->scratch, room, c->args[0].u.s, c->args + 1, c->n - 1, &error);
+    if (error.code != 0) {
+        return call_fail_with(r, &error);
+    }
+    return return_scratch(r, complete, ret);
 }
 
 /* ---- values ---- */

@@ -6,14 +6,19 @@ static bool fail_kinds(struct render *r, const struct value *a, const struct val
 {
     bool number = (value_kind(a) == KIND_INT && value_kind(b) == KIND_FLOAT) ||
         (value_kind(a) == KIND_FLOAT && value_kind(b) == KIND_INT);
+    const char *remedy = NULL;
 
     decree_assert(value_kind(a) != value_kind(b));
-    return call_fail(r, "cannot compare %s with %s%s", value_type_name(a->type),
-        value_type_name(b->type),
-        number ? "; numbers from JSON are float64, so write 80.0 for 80"
-            : (a->is_of_yaml && a->type == VALUE_BOOL) || (b->is_of_yaml && b->type == VALUE_BOOL)
-            ? "; yes, no, on and off without quotes are bools in YAML"
-            : "");
+    if (number) {
+        remedy = "numbers from JSON are float64, so write 80.0 for 80";
+    } else if ((a->is_of_yaml && a->type == VALUE_BOOL) ||
+        (b->is_of_yaml && b->type == VALUE_BOOL)) {
+        remedy = "yes, no, on and off without quotes are bools in YAML";
+    }
+    (void)call_fail(
+        r, "cannot compare %s with %s", value_type_name(a->type), value_type_name(b->type));
+    diagnostic_set(&r->call_error.remedy, remedy);
+    return false;
 }
 
 /* The author of a file of values has not chosen between 2, 2.0 and "2" with a template in mind. */

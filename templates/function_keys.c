@@ -51,13 +51,21 @@ bool return_missing_key(struct render *r, struct bytes key, struct value *ret)
     if (env->stand_in != NULL && env->stand_in(env->data, key, &ret->u.s)) {
         return true;
     }
+    _cleanup_free_ char *name =
+        xasprintf("%.*s", (int)MIN(shown.len, (size_t)SHOWN_BYTES_MAX), (const char *)shown.data);
+
     render_note_missing_key(r, key);
-    return call_fail(r, "key does not exist: %.*s%s", (int)MIN(shown.len, (size_t)SHOWN_BYTES_MAX),
-        (const char *)shown.data,
-        !bytes_starts_with(key, BYTES_LITERAL("/")) ? " (keys begin with a slash)"
-            : env->may_read != NULL && !env->may_read(env->data, key)
-            ? " (the 'keys' of this file do not cover it)"
-            : "");
+    if (!bytes_starts_with(key, BYTES_LITERAL("/"))) {
+        return call_fail(r, "key does not exist: %s (keys begin with a slash)", name);
+    }
+    if (env->may_read != NULL && !env->may_read(env->data, key)) {
+        return call_fail(
+            r, "key does not exist: %s (the 'keys' of this file do not cover it)", name);
+    }
+    (void)call_fail(r, "key does not exist: %s", name);
+    r->call_error.kind = DIAGNOSTIC_MISSING_KEY;
+    diagnostic_set(&r->call_error.subject, name);
+    return false;
 }
 
 static bool function_exists(struct render *r, const struct call *c, struct value *ret)

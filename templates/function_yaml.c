@@ -107,7 +107,7 @@ bool function_yaml(struct render *r, const struct call *c, struct value *ret)
         return call_fail_memory(r);
     }
     if (ynode_read(text, "text", (struct ynode_rules){0}, &nodes, &top, &e) < 0) {
-        return call_fail(r, "%s", e.text);
+        return call_fail_with(r, &e);
     }
     *ret = (struct value){.type = VALUE_NIL};
     return render_steps_left(r, 100 + text.len) && (top == NULL || convert(r, top, 0, ret));

@@ -284,8 +284,8 @@ int parse_template(struct template *t, parse_find_function find, struct err *ret
     bool ok;
 
     if (t->source.len > SOURCE_BYTES_MAX) {
-        return err_set(
-            reterr, -EINVAL, "%s: the template is larger than %d bytes", t->name, SOURCE_BYTES_MAX);
+        return err_at(reterr, -EINVAL, AT_FILE(t->name), "the template is larger than %d bytes",
+            SOURCE_BYTES_MAX);
     }
     p.lexer = (struct lexer){
         .input = t->syntax.trims_blocks ? final_break_drop(t->source) : t->source,

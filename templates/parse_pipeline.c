@@ -86,16 +86,18 @@ static struct node *fail_unknown_function(struct parser *p, const struct token *
     const bool is_own = p->find == function_find_confd || p->find == function_find_for_value;
     const bool follows_blank = t->pos >= 3 && memcmp(p->t->source.data + t->pos - 3, "{{ ", 3) == 0;
     _cleanup_free_ char *advice = function_advise(p->find, t->text);
-    const char *remedy = "";
+    const char *remedy;
 
     if (advice != NULL) {
         remedy = advice;
     } else if (is_own && follows_blank) {
-        remedy = "; for a variable as in Jinja, write {{value \"/path/name\"}}";
+        remedy = "for a variable as in Jinja, write {{value \"/path/name\"}}";
     } else if (is_own) {
-        remedy = "; the reference of templates lists all functions";
+        remedy = "the reference of templates lists all functions";
+    } else {
+        return parser_fail(p, t->line, "there is no function %.*s", TEXT_ARG(t->text));
     }
-    return parser_fail(p, t->line, "there is no function %.*s%s", TEXT_ARG(t->text), remedy);
+    return parser_fail(p, t->line, "there is no function %.*s; %s", TEXT_ARG(t->text), remedy);
 }
 
 static struct node *parse_function(struct parser *p, const struct token *t)

@@ -11,14 +11,22 @@
 
 struct node *parser_fail(struct parser *p, uint32_t line, const char *fmt, ...)
 {
-    _cleanup_free_ char *text = NULL;
     va_list ap;
 
     decree_assert(line > 0);
     va_start(ap, fmt);
-    text = xvasprintf(fmt, ap);
+    (void)err_take(p->err, -EINVAL, diagnostic_vmake(AT_LINE(p->t->name, line), fmt, ap));
     va_end(ap);
-    (void)err_set(p->err, -EINVAL, "%s:%u: %s", p->t->name, line, text);
+    return NULL;
+}
+
+static struct node *fail_lexing(struct parser *p, const struct token *t)
+{
+    struct diagnostic d = diagnostic_fixed(AT_LINE(p->t->name, t->line), t->error);
+    _cleanup_free_ char *cause = xasprintf("%s: %.*s", d.cause, TEXT_ARG(t->text));
+
+    diagnostic_set(&d.cause, cause);
+    (void)err_take(p->err, -EINVAL, d);
     return NULL;
 }
 
@@ -28,7 +36,7 @@ struct node *parser_fail_expected(struct parser *p, const char *expected)
 
     decree_assert((t->kind == TOKEN_ERROR) == (t->error != NULL));
     if (t->kind == TOKEN_ERROR) {
-        return parser_fail(p, t->line, "%s: %.*s", t->error, TEXT_ARG(t->text));
+        return fail_lexing(p, t);
     }
     if (t->kind == TOKEN_ASSIGN) {
         return parser_fail(p, t->line, "expected %s, got =; to compare, write eq A B, ne, lt or gt", expected);

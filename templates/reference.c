@@ -61,7 +61,7 @@ static struct reference *find_reference(
     }
     name = xasprintf("%s: %.*s", place, TEXT_ARG(value.key));
     if (template_parse_value(name, value.value, &t, &e) < 0) {
-        (void)call_fail(r, "%s", e.text);
+        (void)call_fail_with(r, &e);
         return NULL;
     }
     x = xmalloc(sizeof(*x));
@@ -118,7 +118,7 @@ static bool evaluate(struct render *r, const struct reference *x, struct value *
     ok = eval_value(r, x->template, &dot, ret);
     r->err = outer_err;
     r->has_failed = false;
-    return ok || (e.text != NULL && call_fail(r, "%s", e.text));
+    return ok || (e.text != NULL && call_fail_with(r, &e));
 }
 
 static bool render_once(struct render *r, struct reference *x, unsigned depth, struct value *ret)

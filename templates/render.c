@@ -7,7 +7,7 @@
 
 #include "gotext.h"
 
-/* Appends "in {{…}}: " with the action around pos, up to the end of its line. */
+/* Appends "in {{…}}" with the action around pos, up to the end of its line. */
 static void append_action(struct strbuf *out, const struct template *t, size_t pos)
 {
     const struct bytes source = t->source, left_delim = bytes_str(t->syntax.left_delimiter);
@@ -24,44 +24,73 @@ static void append_action(struct strbuf *out, const struct template *t, size_t p
     text = bytes_make(source.data + start, MIN(end - start, (size_t)SHOWN_BYTES_MAX));
     strbuf_append_str(out, "in ");
     strbuf_append_bytes(out, text);
-    strbuf_printf(out, "%s: ", start + text.len == end ? t->syntax.right_delimiter : "…");
+    strbuf_append_str(out, start + text.len == end ? t->syntax.right_delimiter : "…");
 }
 
-bool render_fail(struct render *r, const char *fmt, ...)
+static bool fail_here(struct render *r, struct diagnostic d_consume)
 {
-    _cleanup_strbuf_ struct strbuf text = {0};
+    _cleanup_strbuf_ struct strbuf action = {0};
     struct bytes before = bytes_make(r->t->source.data, r->at->pos);
     const uint8_t *newline = before.len > 0 ? memrchr(before.data, '\n', before.len) : NULL;
     size_t line = 1 + bytes_count_byte(before, '\n');
     size_t col =
         1 + (newline != NULL ? before.len - (size_t)(newline + 1 - before.data) : before.len);
-    va_list ap;
 
     decree_assert(r->at->pos <= r->t->source.len);
     if (r->has_failed) {
+        diagnostic_deinit(&d_consume);
         return false;
     }
     r->has_failed = true;
-    strbuf_printf(&text, "%s:%zu:%zu: ", r->t->name, line, col);
     if (r->at->kind != NODE_TEXT) {
-        append_action(&text, r->t, r->at->pos);
+        append_action(&action, r->t, r->at->pos);
+        diagnostic_add_context(&d_consume, strbuf_cstr(&action));
     }
-    va_start(ap, fmt);
-    strbuf_vprintf(&text, fmt, ap);
-    va_end(ap);
-    (void)err_set(r->err, -EINVAL, "%s", strbuf_cstr(&text));
+    diagnostic_relocate(
+        &d_consume, (struct source_place){r->t->name, (unsigned)line, (unsigned)col});
+    (void)err_take(r->err, -EINVAL, d_consume);
     return false;
+}
+
+bool render_fail(struct render *r, const char *fmt, ...)
+{
+    va_list ap;
+
+    va_start(ap, fmt);
+    (void)fail_here(r, diagnostic_vmake(NOWHERE, fmt, ap));
+    va_end(ap);
+    return false;
+}
+
+bool render_fail_call(struct render *r, const char *function)
+{
+    if (r->has_failed) { /* within an included template */
+        return false;
+    }
+    struct diagnostic d = diagnostic_copy(&r->call_error);
+
+    if (function != NULL) {
+        diagnostic_add_context(&d, function);
+    }
+    return fail_here(r, d);
 }
 
 bool call_fail(struct render *r, const char *fmt, ...)
 {
     va_list ap;
 
-    strbuf_clear(&r->call_error);
+    diagnostic_deinit(&r->call_error);
     va_start(ap, fmt);
-    strbuf_vprintf(&r->call_error, fmt, ap);
+    r->call_error = diagnostic_vmake(NOWHERE, fmt, ap);
     va_end(ap);
-    decree_assert(r->call_error.len > 0);
+    return false;
+}
+
+bool call_fail_with(struct render *r, const struct err *e)
+{
+    diagnostic_deinit(&r->call_error);
+    r->call_error = diagnostic_copy(e->parts);
+    diagnostic_relocate(&r->call_error, NOWHERE);
     return false;
 }
 

@@ -37,7 +37,7 @@ struct render {
     size_t n_vars, cap_vars;
     size_t vars_base;         /* where the variables of the running definition begin */
     const struct node *at;    /* the node being evaluated, for messages */
-    struct strbuf call_error; /* the text of call_fail */
+    struct diagnostic call_error; /* of call_fail, without a place */
     struct err *err;          /* the caller's, may be NULL */
     bool has_failed;  /* the first message stays: it names the place in an included template */
     int failure;      /* the result of a failed render */
@@ -54,8 +54,12 @@ struct render {
 
 /* Ends the render with "NAME:LINE:COL: in {{…}}: message". Returns false. */
 _printf_(2, 3) bool render_fail(struct render *r, const char *fmt, ...);
+/* Ends the render with the error of call_fail. `function` names the failed call, or is NULL. */
+bool render_fail_call(struct render *r, const char *function);
 /* For functions: the evaluator adds the place and the function's name. Returns false. */
 _printf_(2, 3) bool call_fail(struct render *r, const char *fmt, ...);
+/* As call_fail, with the error of a value's template or of another library. */
+bool call_fail_with(struct render *r, const struct err *e);
 bool call_fail_memory(struct render *r);
 
 /* Counts n steps of work. Returns false, after call_fail, when the render has done too much.

@@ -140,6 +140,7 @@ static struct render render_make(
 {
     struct render r = {.env = env, .limits = full_limits(limits), .failure = -EINVAL};
 
+    r.call_error = diagnostic_fixed(NOWHERE, "");
     arena_init(&r.arena, r.limits.memory_bytes_max);
     return r;
 }
@@ -149,8 +150,13 @@ static void render_deinit(struct render *r)
     references_deinit(r);
     arena_deinit(&r->arena);
     strbuf_deinit(&r->scratch);
-    strbuf_deinit(&r->call_error);
+    diagnostic_deinit(&r->call_error);
     free(r->vars);
+}
+
+static int report_call_error(const struct render *r, struct err *reterr)
+{
+    return err_take(reterr, -EINVAL, diagnostic_copy(&r->call_error));
 }
 
 static bool add_value_field(struct render *r, struct value *dot)
@@ -180,7 +186,9 @@ int template_render(const struct template *t, const struct template_env *env,
         r.origins->out = out;
     }
     if (env->value_key != NULL && !add_value_field(&r, &dot)) {
-        return err_set(reterr, -EINVAL, "%s: .value: %s", t->name, strbuf_cstr(&r.call_error));
+        diagnostic_add_context(&r.call_error, ".value");
+        diagnostic_locate(&r.call_error, AT_FILE(t->name));
+        return report_call_error(&r, reterr);
     }
     return eval_template(&r, &dot) ? 0 : r.failure;
 }
@@ -190,7 +198,7 @@ int template_list_members(
 {
     _cleanup_(render_deinit) struct render r = render_make(env, NULL);
 
-    return value_members(&r, set) ? 0 : err_set(reterr, -EINVAL, "%s", strbuf_cstr(&r.call_error));
+    return value_members(&r, set) ? 0 : report_call_error(&r, reterr);
 }
 
 int template_test_key(
@@ -200,7 +208,7 @@ int template_test_key(
     struct value v;
 
     if (!value_read(&r, bytes_str(key), &v)) {
-        return err_set(reterr, -EINVAL, "%s", strbuf_cstr(&r.call_error));
+        return report_call_error(&r, reterr);
     }
     *ret = value_switches_on(&v);
     return 0;

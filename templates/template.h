@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "buf.h"
-#include "err.h"
+#include "diagnostic.h"
 
 /* A parsed template. It never changes and may be rendered any number of times. */
 struct template;

@@ -51,14 +51,13 @@ int template_load_includes(struct template *t,
             continue;
         }
         if (name == NULL) {
-            return err_set(reterr, -EINVAL,
-                "%s:%u: include takes the name of a file in quotes; choose between files with "
-                "{{if}}",
-                t->name, n->line);
+            return err_at(reterr, -EINVAL, AT_LINE(t->name, n->line),
+                "include takes the name of a file in quotes; choose between files with "
+                "{{if}}");
         }
         rc = load(data, (const char *)name->data, &other, reterr);
         if (rc < 0) {
-            err_prefix(reterr, "%s:%u", t->name, n->line);
+            err_locate(reterr, AT_LINE(t->name, n->line));
             return rc;
         }
         LIST_ADD(t->includes, t->n_includes) = (struct include){*name, template_ref(other)};

@@ -18,7 +18,7 @@
 enum { USER_BYTES_MAX = 16 * 1024 };
 
 #define refuse(f, reterr, fmt, ...)                                                                \
-    err_set(reterr, -EINVAL, "%s:%d: " fmt, (f)->src, (f)->line, ##__VA_ARGS__)
+    err_at(reterr, -EINVAL, AT_LINE((f)->src, (f)->line), fmt, ##__VA_ARGS__)
 
 static const struct change_file *find_file(const struct change *c, const char *dest)
 {

@@ -125,15 +125,15 @@ static void drop_errors(struct renderer *r, const struct service *s)
     for (size_t i = 0; i < all->n; i++) {
         struct rendered_file *f = &all->files[i];
 
-        if (f->error == NULL) {
+        if (f->error.code == 0) {
             all->files[n++] = *f;
             continue;
         }
-        log_warn("cannot render, left the file alone: %s file=%s service=%s", f->error, f->dest,
-            s->name);
+        log_warn("cannot render, left the file alone: %s file=%s service=%s", f->error.text,
+            f->dest, s->name);
         if (r->leftover.state == SERVICE_OK || !f->awaits_key) {
             finding_set(&r->leftover, f->awaits_key ? SERVICE_MISSING_KEY : SERVICE_RENDER_ERROR,
-                &(struct reason){.cause = f->error});
+                &(struct reason){.cause = f->error.text});
         }
         rendered_file_deinit(f);
     }

@@ -171,7 +171,7 @@ int loader_choose_for_host(
         const bool is_copied = f->copy == NULL && (f->kind == FILE_COPY || f->tree != NULL);
 
         if (is_copied && l->host_copies.n > 0 && choose_copy(l, f, reterr) < 0) {
-            err_prefix(reterr, "%s:%d", path, f->line);
+            err_locate(reterr, AT_LINE(path, f->line));
             return -EINVAL;
         }
     }

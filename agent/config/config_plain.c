@@ -7,6 +7,7 @@
 #include "argv.h"
 #include "config_loader.h"
 #include "crc32c.h"
+#include "diagnostic.h"
 #include "link_mark.h"
 
 /* A change keeps each directory open, and a trial has mounts for each. */
@@ -128,8 +129,8 @@ static int add_tree_file(
     return strpbrk(rest, "\n\r") == NULL && strstr(rest, "{{") == NULL &&
             service_file_set_dest(f, dest) == 0
         ? 0
-        : err_set(reterr, -EINVAL,
-              "%s: the name is too long, or has braces or a line break; rename the file", path);
+        : err_at(reterr, -EINVAL, AT_FILE(path),
+              "the name is too long, or has braces or a line break; rename the file");
 }
 
 static int add_tree(
@@ -223,7 +224,7 @@ int loader_expand_trees(struct loader *l, const char *path, struct service *s, s
             continue;
         }
         if (rc == 0 && (rc = add_tree(l, s, &sections[i], reterr)) < 0) {
-            err_prefix(reterr, "%s:%d", path, sections[i].line);
+            err_locate(reterr, AT_LINE(path, sections[i].line));
         }
         service_file_deinit(&sections[i]);
     }
@@ -235,8 +236,8 @@ int loader_expand_trees(struct loader *l, const char *path, struct service *s, s
     }
     return rc < 0 || count_directories(s) <= DIRECTORIES_MAX
         ? rc
-        : err_set(reterr, -EINVAL,
-              "%s: the trees of a service have at most %d directories; split the service", path,
+        : err_at(reterr, -EINVAL, AT_FILE(path),
+              "the trees of a service have at most %d directories; split the service",
               DIRECTORIES_MAX);
 }
 

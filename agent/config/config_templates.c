@@ -4,6 +4,7 @@
 
 #include "config_loader.h"
 #include "crc32c.h"
+#include "diagnostic.h"
 #include "key_inference.h"
 #include "lfs_pointer.h"
 #include "log.h"
@@ -254,16 +255,15 @@ static int check_keys(const char *path, const struct service *s, struct err *ret
             template_each_need(f->template, note_keys, &reads_keys);
         }
         if (reads_keys && s->group != NULL && key_inference_reads_host_layer(f->template)) {
-            return err_set(reterr, -EINVAL,
-                "%s:%d: the template reads below " SITE_HOST_VALUES
-                ", but no host may read the values of another. " OTHER_HOSTS_ADVICE,
-                path, f->line);
+            return err_at(reterr, -EINVAL, AT_LINE(path, f->line),
+                "the template reads below " SITE_HOST_VALUES
+                ", but no host may read the values of another. " OTHER_HOSTS_ADVICE);
         }
         if (reads_keys) {
-            return err_set(reterr, -EINVAL,
-                "%s:%d: the section [%s %s] has neither 'keys' nor 'prefix': name the keys that "
+            return err_at(reterr, -EINVAL, AT_LINE(path, f->line),
+                "the section [%s %s] has neither 'keys' nor 'prefix': name the keys that "
                 "the template may read, as in keys = /app",
-                path, f->line, f->unit != NULL ? "unit" : "file", f->name);
+                f->unit != NULL ? "unit" : "file", f->name);
         }
     }
     return 0;
@@ -273,10 +273,9 @@ static int check_stamp(const char *path, const struct service *s, struct err *re
 {
     for (char **word = s->verify.argv; !s->has_stamp && word != NULL && *word != NULL; word++) {
         if (strstr(*word, SERVICE_STAMP) != NULL || strstr(*word, "DECREE_STAMP") != NULL) {
-            return err_set(reterr, -EINVAL,
-                "%s: verify waits for " SERVICE_STAMP ", but no template of the service prints it; "
-                "let the program answer with " SERVICE_STAMP,
-                path);
+            return err_at(reterr, -EINVAL, AT_FILE(path),
+                "verify waits for " SERVICE_STAMP ", but no template of the service prints it; "
+                "let the program answer with " SERVICE_STAMP);
         }
     }
     return 0;
@@ -343,11 +342,11 @@ int loader_add_templates(struct loader *l, const char *path, struct service *s, 
         const uint64_t digests[] = {s->digest, digest};
 
         if (rc == -ENOENT && s->group != NULL) {
-            err_prefix(reterr, "%s:%d", path, f->src_line != 0 ? f->src_line : f->line);
+            err_locate(reterr, AT_LINE(path, f->src_line != 0 ? f->src_line : f->line));
             return rc;
         }
         if (rc < 0) {
-            err_prefix(reterr, "%s", path);
+            err_locate(reterr, AT_FILE(path));
             return rc;
         }
         /* The sections of local files may have any order. */

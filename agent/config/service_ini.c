@@ -229,7 +229,7 @@ static int expand_dest(struct parser *p, struct command *c)
         _cleanup_err_ struct err e = {0};
 
         if (command_expand(*word, p->file->dest, p->file->dest, &out, &e) < 0) {
-            return fail(p, "%s", e.text);
+            return fail_with(p, &e);
         }
         free(*word);
         *word = strbuf_take_cstr(&out);
@@ -311,7 +311,7 @@ static int split(struct parser *p, const struct command_line *from, struct comma
         return p->section == IN_TEMPLATE && to != &p->s.check ? expand_dest(p, to) : 0;
     }
     if (unit_job_check(to->argv, &e) < 0) {
-        return fail(p, "%s", e.text);
+        return fail_with(p, &e);
     }
     return to != &p->s.check && unit_job_only_asks(to->argv) == (to == &p->s.verify)
         ? 0
@@ -343,7 +343,7 @@ static int place_check(struct parser *p)
     }
     p->line = p->check.line;
     if (command_try_expansion(&s->check, &e) < 0) {
-        return fail(p, "%s", e.text);
+        return fail_with(p, &e);
     }
     if (service_owns_units(s)) {
         return fail(
@@ -463,7 +463,7 @@ static int check_health(struct parser *p)
     }
     if (health_option_check(p->s.health, p->s.verify.has_urls, &e) < 0) {
         p->line = p->health_line;
-        return fail(p, "%s", e.text);
+        return fail_with(p, &e);
     }
     return 0;
 }

@@ -3,6 +3,8 @@
 #ifndef DECREE_AGENT_SERVICE_INI_H
 #define DECREE_AGENT_SERVICE_INI_H
 
+#include <errno.h>
+
 #include "hmap.h"
 #include "ini_file.h"
 #include "service_impl.h"
@@ -83,8 +85,16 @@ struct parser {
     size_t n_keys;
 };
 
-#define fail(p, fmt, ...)                                                                          \
-    err_set((p)->reterr, -EINVAL, "%s:%d: " fmt, (p)->path, (p)->line, ##__VA_ARGS__)
+#define fail(p, ...) err_at((p)->reterr, -EINVAL, AT_LINE((p)->path, (p)->line), __VA_ARGS__)
+
+/* Fails in the current line, with the error of another parser. */
+static inline int fail_with(const struct parser *p, const struct err *e)
+{
+    struct diagnostic d = diagnostic_copy(e->parts);
+
+    diagnostic_relocate(&d, AT_LINE(p->path, p->line));
+    return err_take(p->reterr, -EINVAL, d);
+}
 
 int service_ini_take_pair(struct parser *p, struct ini *ini);
 /* Adds a key to the file of the section. */

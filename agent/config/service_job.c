@@ -146,9 +146,11 @@ int service_job_render(const struct service *s, const struct service_file *f,
 
     if (calendar_clean(strbuf_bytes(contents), &calendar, reterr) < 0) {
         if (job->on[0] == '/') {
-            err_prefix(reterr, "%s:%d: the value of %s", f->src, f->line, job->on);
+            err_prefix(reterr, "the value of %s", job->on);
+            err_locate(reterr, AT_LINE(f->src, f->line));
         } else {
-            err_prefix(reterr, "%s:%d: on = %s", f->src, job->on_line, job->on);
+            err_prefix(reterr, "on = %s", job->on);
+            err_locate(reterr, AT_LINE(f->src, job->on_line));
         }
         return -EINVAL;
     }

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "config_loader.h"
+#include "diagnostic.h"
 #include "log.h"
 #include "signed_values.h"
 #include "site_keys.h"
@@ -67,7 +68,7 @@ static void load_file(struct loader *l, const char *file)
     struct service *s = NULL;
     int rc = strlen(name) <= CONFIG_SERVICE_NAME_MAX
         ? loader_read(l, path, SERVICE_TEXT_MAX, &text, &e)
-        : err_set(&e, -ENAMETOOLONG, "%s: the name is longer than %d bytes", path,
+        : err_at(&e, -ENAMETOOLONG, AT_FILE(path), "the name is longer than %d bytes",
               CONFIG_SERVICE_NAME_MAX);
 
     if (rc == 0) {

@@ -386,8 +386,8 @@ static void compare(struct plan_service *t)
         return;
     }
     for (size_t i = 0; i < t->rendered.n; i++) {
-        if (t->rendered.files[i].error != NULL) {
-            finish(t, PLAN_REFUSED, t->rendered.files[i].error);
+        if (t->rendered.files[i].error.code != 0) {
+            finish(t, PLAN_REFUSED, t->rendered.files[i].error.text);
             return;
         }
     }

@@ -51,7 +51,7 @@ static int show_file(const struct rendered_file *f, bool diffs)
     struct comparison c = {.f = f};
     _cleanup_err_ struct err e = {0};
     bool attrs_differ = false, bytes_differ = false;
-    int rc = f->error != NULL ? err_set(&e, -EINVAL, "%s", f->error) : look(&c, &e);
+    int rc = f->error.code != 0 ? err_copy(&e, &f->error) : look(&c, &e);
 
     if (rc == 0) {
         bytes_differ = f->file->kind == FILE_ABSENT

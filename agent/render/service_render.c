@@ -61,10 +61,9 @@ static int render_named_copy(const char *name, struct rendered_file *ret)
     _cleanup_free_ char *path = text_replace(ret->file->src, SERVICE_SET_NAME, name);
 
     if (copy == NULL) {
-        ret->error =
-            xasprintf("there is no file %s for '%s' of %s; add the file, or remove that item", path,
-                name, ret->file->each);
-        return -EINVAL;
+        return err_set(&ret->error, -EINVAL,
+            "there is no file %s for '%s' of %s; add the file, or remove that item", path, name,
+            ret->file->each);
     }
     strbuf_append_bytes(&ret->contents, copy->value);
     return 0;
@@ -125,7 +124,7 @@ static int render_file(struct view *v, const char *name, const char *key, struct
     ret->has_no_value = v->has_no_value;
     found_secrets_describe(
         &v->secrets, v->reads != NULL ? v->reads->marks : (struct bytes){0}, ret);
-    ret->error = e.text;
+    ret->error = e;
     ret->awaits_key = rc == -ENOKEY;
     return rc;
 }
@@ -161,8 +160,8 @@ static int render_member(
     if (rc == 0 || !may_skip) {
         return rc;
     }
-    rendered_note_left_out(ret, m->name, f->error);
-    free(TAKE_PTR(f->error));
+    rendered_note_left_out(ret, m->name, f->error.text);
+    err_clear(&f->error);
     ret->lacks_own_key = false;
     if (!has_place) {
         rendered_file_deinit(&ret->files[--ret->n]);
@@ -179,7 +178,7 @@ static int render_set(struct view *v, struct rendered *ret)
     int rc = members_list(v->f, &env, &all, &e);
 
     if (rc < 0) {
-        add_file(ret, v->f, v->f->dest)->error = e.text;
+        add_file(ret, v->f, v->f->dest)->error = e;
     }
     for (size_t i = 0; i < all.n && rc >= 0; i++) {
         /* If each of several members fails, the template is to blame. */
@@ -295,7 +294,7 @@ static int render_section(struct view *v, struct rendered *ret)
         return 0;
     }
     if (f->when != NULL && test_condition(v, f->when, &is_on, &e) < 0) {
-        add_file(ret, f, f->dest)->error = e.text;
+        add_file(ret, f, f->dest)->error = e;
         return -EINVAL;
     }
     if (!is_on) {
@@ -377,7 +376,7 @@ static int render_files(struct view given, struct err *reterr)
         n_failed += rc < 0;
         ret->timeless = ret->timeless * 31 + v.found_digest;
         if (rc < 0 && !lacks_scopes && (!s->is_confd || n_failed == s->n_files)) {
-            return err_set(reterr, rc, "%s", ret->files[ret->n - 1].error);
+            return err_take(reterr, rc, diagnostic_copy(ret->files[ret->n - 1].error.parts));
         }
     }
     if (lacks_scopes) {
@@ -514,7 +513,7 @@ void rendered_file_deinit(struct rendered_file *f)
     free(f->dest);
     free(f->member);
     free(f->secret_revisions);
-    free(f->error);
+    err_clear(&f->error);
     line_origins_deinit(&f->origins);
     strbuf_deinit(&f->contents);
 }

@@ -32,7 +32,7 @@ struct rendered_file {
     size_t n_secret_revisions;
     bool has_no_value;        /* its template has printed a missing value */
     struct line_origins origins; /* owned; only with wants_origins, and for a template */
-    char *error; /* owned; NULL unless the file could not be rendered: "NAME:LINE:COLUMN: ..." */
+    struct err error;            /* owned; empty unless the file could not be rendered */
 };
 
 struct render_source {

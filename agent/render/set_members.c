@@ -130,17 +130,16 @@ int member_check(const struct member *m, struct rendered_file *ret)
     const struct service_file *f = ret->file;
 
     if (!is_file_name(m->name, ret->dest)) {
-        ret->error = xasprintf(
+        return err_set(&ret->error, -EINVAL,
             "the %s of the key %s cannot be a part of a file name: it is empty, too "
             "long, begins with a dot or a hyphen, or has %scontrol characters. Delete the key",
             f->reads_shapes ? "name" : "last part", m->key, f->reads_shapes ? "a slash or " : "");
-        return -EINVAL;
     }
     if (names_find((const char *const *)f->taken.names, f->taken.n, m->name) >= 0) {
-        ret->error = xasprintf("the key %s would replace %s, which another section of the "
-                               "configuration makes: delete the key",
+        return err_set(&ret->error, -EEXIST,
+            "the key %s would replace %s, which another section of the "
+            "configuration makes: delete the key",
             m->key, ret->dest);
-        return -EEXIST;
     }
     return 0;
 }
@@ -170,12 +169,11 @@ int member_find_owners(const struct member *m, struct rendered_file *ret, size_t
             pattern != NULL ? text_replace(pattern, SERVICE_SET_NAME, m->name) : NULL;
 
         if (name != NULL && !find_id(ret, i, name, n_absent)) {
-            ret->error = xasprintf(
+            return err_set(&ret->error, -EINVAL,
                 "this host has no %s '%s' for %s: add the %s first, perhaps with a setup. If a "
                 "reload adds it, %sapply with --no-plan",
                 what, name, ret->dest, what,
                 ret->file->skips_failed ? "" : "set on_error = skip, and ");
-            return -EINVAL;
         }
     }
     return 0;
@@ -187,9 +185,9 @@ int file_find_owners(struct rendered_file *ret, size_t *n_absent)
         const char *name = ret->file->owners.absent[i];
 
         if (name != NULL && !find_id(ret, i, name, n_absent)) {
-            ret->error = xasprintf("this host has no %s '%s' for %s, and no setup has created it",
+            return err_set(&ret->error, -EINVAL,
+                "this host has no %s '%s' for %s, and no setup has created it",
                 file_id_is_group(i) ? "group" : "user", name, ret->dest);
-            return -EINVAL;
         }
     }
     return 0;

@@ -48,11 +48,9 @@ static int list_instances(const struct template_env *env, const struct service_f
 int unit_mark_append(const struct template_env *env, struct rendered_file *f)
 {
     _cleanup_str_list_ struct str_list names = {0};
-    struct err e = {0};
 
-    if (f->file->instances != NULL && list_instances(env, f->file, &names, &e) < 0) {
-        err_prefix(&e, "[unit %s] with instances = %s", f->file->name, f->file->instances);
-        f->error = e.text;
+    if (f->file->instances != NULL && list_instances(env, f->file, &names, &f->error) < 0) {
+        err_prefix(&f->error, "[unit %s] with instances = %s", f->file->name, f->file->instances);
         return -EINVAL;
     }
     unit_file_append_mark(&f->contents, &names);

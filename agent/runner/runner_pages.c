@@ -59,7 +59,7 @@ static void fill_values(
 {
     struct feed_values newest = {0};
     _cleanup_inputs_ struct inputs *all = NULL;
-    struct err e = {0};
+    _cleanup_err_ struct err e = {0};
     struct mirror *m;
 
     if (values == NULL && !feed_values(&r->feed, &newest)) {
@@ -70,7 +70,7 @@ static void fill_values(
                          : service_inputs(s, newest.mirror, newest.revision);
     m = service_mirror(s, all);
     ret->words = url_values_fill(s, m, marks_known(r->env->marks), &e);
-    ret->error = e.text;
+    ret->error = TAKE_PTR(e.text);
     (void)mirror_free(m);
 }
 

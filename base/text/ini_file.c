@@ -9,13 +9,14 @@
 #include <fnmatch.h>
 #include <ini.h>
 
+#include "diagnostic.h"
 #include "saved_text.h"
 
 #define NO_BREAK_SPACE "\xc2\xa0" /* comes with lines from web pages */
 
 static int refuse(const struct ini *ini, const char *why, struct err *reterr)
 {
-    return err_set(reterr, -EINVAL, "%s:%d: %s", ini->path, ini->line, why);
+    return err_take(reterr, -EINVAL, diagnostic_fixed(AT_LINE(ini->path, ini->line), why));
 }
 
 static size_t blanks_at(const char *text)
@@ -51,8 +52,8 @@ int ini_init(struct ini *ini, const char *path, struct bytes saved, struct err *
 {
     *ini = (struct ini){.path = path};
     if (saved.len > INI_BYTES_MAX) {
-        return err_set(reterr, -EINVAL, "%s:1: the file has more than %d bytes; shorten it", path,
-            INI_BYTES_MAX);
+        return err_at(reterr, -EINVAL, AT_LINE(path, 1),
+            "the file has more than %d bytes; shorten it", INI_BYTES_MAX);
     }
     if (saved_text_decode(saved, path, &ini->text, reterr) < 0) {
         return -EINVAL;
@@ -271,25 +272,25 @@ int ini_check_comment(const struct ini *ini, struct ini_value v, char sign, stru
     if (member != NULL) {
         char quote = strchr(member, '\'') != NULL ? '"' : '\'';
 
-        return err_set(reterr, -EINVAL,
-            "%s:%d: the store in '%s.decree' has all of this value as its name; write name = "
+        return err_at(reterr, -EINVAL, AT_LINE(ini->path, ini->line),
+            "the store in '%s.decree' has all of this value as its name; write name = "
             "%c%s%c",
-            ini->path, ini->line, member, quote, member, quote);
+            member, quote, member, quote);
     }
     if (!v.is_quoted && has_glued_comment(v.text) && access(v.text, F_OK) < 0) {
-        return err_set(reterr, -EINVAL,
-            "%s:%d: the value of '%s' seems to end in a comment; write a comment as ' # text', or "
+        return err_at(reterr, -EINVAL, AT_LINE(ini->path, ini->line),
+            "the value of '%s' seems to end in a comment; write a comment as ' # text', or "
             "put quotes around the value",
-            ini->path, ini->line, ini->name);
+            ini->name);
     }
     if (v.is_quoted || v.comment[0] != sign || is_end(v.comment + 1) ||
         blanks_at(v.comment + 1) > 0) {
         return 0;
     }
-    return err_set(reterr, -EINVAL,
-        "%s:%d: the %c may begin a comment, or belong to the value of '%s'; put a blank behind it, "
+    return err_at(reterr, -EINVAL, AT_LINE(ini->path, ini->line),
+        "the %c may begin a comment, or belong to the value of '%s'; put a blank behind it, "
         "or quotes around the value",
-        ini->path, ini->line, sign, ini->name);
+        sign, ini->name);
 }
 
 const char *ini_command(struct ini *ini)

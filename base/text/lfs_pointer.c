@@ -2,6 +2,8 @@
 
 #include <errno.h>
 
+#include "diagnostic.h"
+
 constexpr size_t POINTER_BYTES_LIMIT = 1024; /* Git LFS takes only smaller files for pointers */
 
 static bool has(struct bytes text, const char *part)
@@ -24,8 +26,7 @@ int lfs_pointer_refuse(struct bytes contents, const char *name, struct err *rete
     if (!is_pointer(contents)) {
         return 0;
     }
-    return err_set(reterr, -EINVAL,
-        "%s: this is a pointer of Git LFS, and not the file itself. Fetch the file with: git lfs "
-        "install && git lfs pull",
-        name);
+    return err_at(reterr, -EINVAL, AT_FILE(name),
+        "this is a pointer of Git LFS, and not the file itself. Fetch the file with: git lfs "
+        "install && git lfs pull");
 }

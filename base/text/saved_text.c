@@ -8,6 +8,8 @@
 #include <openssl/pkcs12.h>
 #include <unistd.h>
 
+#include "diagnostic.h"
+
 #define UTF8_MARK "\xef\xbb\xbf"
 
 enum encoding { UTF8, UTF16_LE, UTF16_BE };
@@ -103,8 +105,9 @@ size_t saved_text_line(struct bytes text, size_t offset)
 static int refuse_at(const char *name, const struct strbuf *text, size_t offset, const char *cause,
     struct err *reterr)
 {
-    return err_set(reterr, -EINVAL, "%s:%zu: %s; save it as UTF-8", name,
-        saved_text_line(bytes_make(text->data, text->len), offset), cause);
+    return err_at(reterr, -EINVAL,
+        AT_LINE(name, saved_text_line(bytes_make(text->data, text->len), offset)),
+        "%s; save it as UTF-8", cause);
 }
 
 int saved_text_decode(struct bytes saved, const char *name, struct strbuf *ret, struct err *reterr)
@@ -155,8 +158,7 @@ int saved_text_check_template(struct bytes saved, const char *name, struct err *
     if (encoding == UTF8 || !append_utf16(&text, saved, encoding)) {
         return 0;
     }
-    return err_set(reterr, -EINVAL,
-        "%s:1: this template is UTF-16, so nothing in it would be replaced; save it as UTF-8. "
-        "'copy' takes a file as it is",
-        name);
+    return err_at(reterr, -EINVAL, AT_LINE(name, 1),
+        "this template is UTF-16, so nothing in it would be replaced; save it as UTF-8. "
+        "'copy' takes a file as it is");
 }

@@ -8,6 +8,7 @@
 #include <yaml.h>
 
 #include "base64.h"
+#include "diagnostic.h"
 #include "log.h"
 #include "numbering.h"
 #include "saved_text.h"
@@ -341,7 +342,10 @@ static int read_document(struct reader r, struct bytes text, const char *name, s
                  "quotes around it to keep it",
             name, r.respelled_line);
     }
-    return wrong != NULL ? err_set(reterr, -EINVAL, "%s:%u: %s", name, r.line, wrong) : rc;
+    if (wrong != NULL) {
+        return err_take(reterr, -EINVAL, diagnostic_fixed(AT_LINE(name, r.line), wrong));
+    }
+    return rc;
 }
 
 /* ---- texts in other formats ---- */
@@ -393,11 +397,9 @@ static int refuse_other_format(struct bytes saved, const char *name, struct err 
     } else {
         return 0;
     }
-    if (reterr != nullptr) {
-        err_clear(reterr);
-    }
-    return err_set(reterr, -EINVAL, "%s:%zu: %s", name,
-        saved_text_line(all, (size_t)(line.data - all.data)), cause);
+    const size_t number = saved_text_line(all, (size_t)(line.data - all.data));
+
+    return err_take(reterr, -EINVAL, diagnostic_fixed(AT_LINE(name, number), cause));
 }
 
 /* `A=b: c` is valid YAML, as is `cn=admin: yes`. So only the name of such a file can tell. */

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <yaml.h>
 
+#include "diagnostic.h"
 #include "numbering.h"
 #include "saved_text.h"
 #include "tree.h"
@@ -28,7 +29,9 @@ struct builder {
 
 static int refuse(const struct builder *b, const char *why)
 {
-    return err_set(b->reterr, -EINVAL, "%s:%zu: %s", b->name, b->event.start_mark.line + 1, why);
+    const struct source_place at = AT_LINE(b->name, b->event.start_mark.line + 1);
+
+    return err_take(b->reterr, -EINVAL, diagnostic_fixed(at, why));
 }
 
 /* libyaml's reasons do not name invisible characters. */
@@ -43,25 +46,25 @@ static const char *advice(const struct builder *b)
     bool has_no_break = false;
 
     if (b->parser.error == YAML_READER_ERROR) {
-        return "; save it as UTF-8";
+        return "save it as UTF-8";
     }
     for (size_t i = 0; i <= b->parser.problem_mark.line && rest.len > 0; i++) {
         line = bytes_cut(&rest, '\n');
         has_no_break = has_no_break || bytes_find(line, BYTES_LITERAL("\xc2\xa0"), 0) < line.len;
     }
     if (line_has(line, "\t")) {
-        return "; indent with blanks, not tabs";
+        return "indent with blanks, not tabs";
     }
     if (has_no_break) {
-        return "; a no-break space in or above this line is not a blank";
+        return "a no-break space in or above this line is not a blank";
     }
     if (line_has(line, ": {{")) {
-        return "; braces need quotes, and no value is rendered";
+        return "braces need quotes, and no value is rendered";
     }
     if (line_has(line, " *") || line_has(line, "[*")) {
-        return "; put quotes around a text that begins with *";
+        return "put quotes around a text that begins with *";
     }
-    return "; compare the indentation with the lines above, and put quotes around a text with : or "
+    return "compare the indentation with the lines above, and put quotes around a text with : or "
            "#";
 }
 
@@ -73,10 +76,12 @@ static int advance(struct builder *b)
     if (yaml_parser_parse(&b->parser, &b->event) != 0) {
         return 0;
     }
-    return err_set(b->reterr, -EINVAL, "%s:%zu: this is neither YAML nor JSON: %s%s", b->name,
-        p->error == YAML_READER_ERROR ? saved_text_line(b->text, p->problem_offset)
-                                      : p->problem_mark.line + 1,
-        p->problem != NULL ? p->problem : "unreadable", advice(b));
+    return err_at(b->reterr, -EINVAL,
+        AT_LINE(b->name,
+            p->error == YAML_READER_ERROR ? saved_text_line(b->text, p->problem_offset)
+                                          : p->problem_mark.line + 1),
+        "this is neither YAML nor JSON: %s; %s", p->problem != NULL ? p->problem : "unreadable",
+        advice(b));
 }
 
 static const char *keep(struct builder *b, const yaml_char_t *text)
@@ -187,9 +192,8 @@ static int check_directives(struct bytes text, const char *name, struct err *ret
 
         total += bytes_starts_with(line, BYTES_LITERAL("%TAG")) ? line.len : 0;
         if (total > DIRECTIVE_BYTES_MAX) {
-            return err_set(reterr, -EINVAL,
-                "%s:%zu: the %%TAG lines have more than %d bytes; remove them", name, number,
-                DIRECTIVE_BYTES_MAX);
+            return err_at(reterr, -EINVAL, AT_LINE(name, number),
+                "the %%TAG lines have more than %d bytes; remove them", DIRECTIVE_BYTES_MAX);
         }
     }
     return 0;

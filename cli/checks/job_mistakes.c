@@ -123,7 +123,7 @@ bool site_jobs_find_mistakes(const struct rendered *r, struct strbuf *ret)
         _cleanup_err_ struct err e = {0};
         int rc;
 
-        if (!service_job_is_timer(f) || r->files[i].error != NULL) {
+        if (!service_job_is_timer(f) || r->files[i].error.code != 0) {
             continue;
         }
         /* A secret or a live key has only a stand-in here. */

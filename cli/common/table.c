@@ -9,6 +9,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "diagnostic.h"
 #include "table_layout.h"
 
 struct table {
@@ -21,7 +22,9 @@ int text_refuse_key(struct err *reterr, struct bytes key, const char *why)
 {
     _cleanup_free_ char *text = text_escaped(key);
 
-    return err_set(reterr, -EINVAL, "\"%s\": %s", text, why);
+    (void)err_take(reterr, -EINVAL, diagnostic_fixed(NOWHERE, why));
+    err_prefix(reterr, "\"%s\"", text);
+    return -EINVAL;
 }
 
 struct table *table_new(const char *titles)

@@ -27,7 +27,7 @@ void table_print(const struct table *t, FILE *out);
 /* Prints a short label on standard output, and a text that wraps beside it. Escapes the text. */
 void table_print_pair(const char *label, const char *text);
 
-/* Sets the error `"KEY": why`, with the key escaped. Returns -EINVAL. */
+/* Sets the error `"KEY": why`, with the key escaped. `why` is a fixed sentence. Returns -EINVAL. */
 int text_refuse_key(struct err *reterr, struct bytes key, const char *why);
 /* Of a line of this stream; SIZE_MAX unless it is a terminal. */
 size_t text_width_of(FILE *out);

@@ -3,6 +3,7 @@
  * and a stored version has the same values after its cluster is renamed. */
 #include <errno.h>
 
+#include "diagnostic.h"
 #include "encrypted.h"
 #include "lfs_pointer.h"
 #include "saved_text.h"
@@ -55,10 +56,10 @@ static int check_files(const struct site *s, const struct str_list *listed, stru
         }
         /* A misspelt file would leave its cluster with the values of values.yaml. */
         if (name != NULL && !is_listed(listed, name)) {
-            return err_set(reterr, -EINVAL,
-                "%s: " SITE_CONF_FILE " lists no cluster %s; rename the file, or add the name to "
-                "'clusters'",
-                path, name);
+            return err_at(reterr, -EINVAL, AT_FILE(path),
+                SITE_CONF_FILE " lists no cluster %s; rename the file, or add the name to "
+                               "'clusters'",
+                name);
         }
     }
     return 0;
@@ -70,9 +71,8 @@ static int parse_for(
     _cleanup_free_ char *names = join_names(listed);
 
     if (cluster == NULL && listed->n > 1) {
-        return err_set(reterr, -EINVAL,
-            SITE_CONF_FILE ": this site is for several clusters (%s); choose with --to NAME",
-            names);
+        return err_at(reterr, -EINVAL, AT_FILE(SITE_CONF_FILE),
+            "this site is for several clusters (%s); choose with --to NAME", names);
     }
     for (size_t i = 0; i < s->files.n && cluster != NULL; i++) {
         _cleanup_free_ char *name = cluster_of(&s->files.entries[i]);
@@ -126,9 +126,9 @@ int site_check_cluster(const struct site *s, const char *cluster, struct err *re
     _cleanup_free_ char *names = join_names(&s->clusters);
 
     if (cluster[0] == '\0' && s->clusters.n > 0) {
-        return err_set(reterr, -EINVAL,
-            SITE_CONF_FILE ": this site is only for %s, and this cluster has no name. Choose "
-                           "another login with --to, or let root run: decree site cluster NAME",
+        return err_at(reterr, -EINVAL, AT_FILE(SITE_CONF_FILE),
+            "this site is only for %s, and this cluster has no name. Choose "
+            "another login with --to, or let root run: decree site cluster NAME",
             names);
     }
     if (cluster[0] == '\0' || is_listed(&s->clusters, cluster)) {
@@ -140,8 +140,8 @@ int site_check_cluster(const struct site *s, const char *cluster, struct err *re
             "line to " SITE_CONF_FILE ": clusters = %s",
             cluster, cluster);
     }
-    return err_set(reterr, -EINVAL,
-        SITE_CONF_FILE ": this site is only for %s, and not for the cluster %s. Choose another "
-                       "cluster with --to, or add this name to 'clusters'",
+    return err_at(reterr, -EINVAL, AT_FILE(SITE_CONF_FILE),
+        "this site is only for %s, and not for the cluster %s. Choose another "
+        "cluster with --to, or add this name to 'clusters'",
         names, cluster);
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "cluster_name.h"
+#include "diagnostic.h"
 #include "file.h"
 #include "groups.h"
 #include "ini_file.h"
@@ -199,7 +200,7 @@ static int take_pair(struct site *s, struct ini *ini, bool is_pair, struct err *
     }
     rc = option != NULL ? option->set(s, v, ini->line, reterr) : refuse_line(ini, is_pair, reterr);
     if (rc < 0) {
-        err_prefix(reterr, SITE_CONF_FILE ":%d", ini->line);
+        err_locate(reterr, AT_LINE(SITE_CONF_FILE, ini->line));
     }
     return rc;
 }

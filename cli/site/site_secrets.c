@@ -3,6 +3,7 @@
  * the way of a secret. */
 #include <errno.h>
 
+#include "diagnostic.h"
 #include "shape.h"
 #include "site.h"
 #include "suggest.h"
@@ -61,17 +62,16 @@ int site_secrets_read(struct shaped *ret, const char *path, struct err *reterr)
         return -EINVAL;
     }
     if (read.values.n > SITE_SECRETS_MAX) {
-        return err_set(reterr, -EINVAL,
-            "%s: --secrets takes at most %d values; store further secrets with decree import", name,
+        return err_at(reterr, -EINVAL, AT_FILE(name),
+            "--secrets takes at most %d values; store further secrets with decree import",
             SITE_SECRETS_MAX);
     }
     for (size_t i = 0; i < shapes.n; i++) {
         if (shape_of(&shapes.entries[i]).kind == SHAPE_TEMPLATE) {
-            return err_set(reterr, -EINVAL,
-                "%s:%u: a secret is never rendered. Put the value with !template into the site, "
+            return err_at(reterr, -EINVAL, AT_LINE(name, shapes.entries[i].line),
+                "a secret is never rendered. Put the value with !template into the site, "
                 "and "
-                "let it refer to the secret",
-                name, shapes.entries[i].line);
+                "let it refer to the secret");
         }
     }
     reduce_shapes(&shapes, &read.shapes);
@@ -102,7 +102,7 @@ static int check_secret(
     (void)text_refuse_key(reterr, e->key,
         "both the site and --secrets have this key; remove one of them, or move the site's value "
         "into " SITE_DEFAULTS_DIRECTORY "/");
-    err_prefix(reterr, "%s:%u", given->source, given->line);
+    err_locate(reterr, AT_LINE(given->source, given->line));
     return -EINVAL;
 }
 
@@ -268,10 +268,10 @@ int site_check_marks(
 
             if (meant != NULL && !secret_is_marked(known, e->key) &&
                 !secret_is_marked(strbuf_bytes(&s->marks), e->key)) {
-                return err_set(reterr, -EINVAL,
-                    SITE_CONF_FILE ":%d: %s marks no value, but %s has %s, which would be printed. "
-                                   "Correct the mark; or give its values with --secrets",
-                    s->mark_lines[i], text, e->source, meant);
+                return err_at(reterr, -EINVAL, AT_LINE(SITE_CONF_FILE, s->mark_lines[i]),
+                    "%s marks no value, but %s has %s, which would be printed. "
+                    "Correct the mark; or give its values with --secrets",
+                    text, e->source, meant);
             }
         }
     }
@@ -283,10 +283,9 @@ int site_check_blanks(const struct tree *values, struct bytes marks, struct err 
     for (const struct tree_entry *e = values->entries; e < values->entries + values->n; e++) {
         if (e->is_blank && !site_is_default(e) && secret_is_marked(marks, e->key)) {
             /* YAML takes a password in braces for the name of an empty key. */
-            return err_set(reterr, -EINVAL,
-                "%s:%u: this secret is empty. Put quotes around a value that begins with # or {, "
-                "or write \"\" if you mean it",
-                e->source, e->line);
+            return err_at(reterr, -EINVAL, AT_LINE(e->source, e->line),
+                "this secret is empty. Put quotes around a value that begins with # or {, "
+                "or write \"\" if you mean it");
         }
     }
     return 0;

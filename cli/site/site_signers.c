@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fnmatch.h>
 
+#include "diagnostic.h"
 #include "escape.h"
 #include "saved_text.h"
 #include "signer_line.h"
@@ -84,7 +85,7 @@ static int add_file(
             r = add_key(s, line, reterr);
         }
         if (r != 0) {
-            err_prefix(reterr, "%s:%zu", path, number);
+            err_locate(reterr, AT_LINE(path, number));
         }
         strbuf_append_bytes(merged, line);
         strbuf_append_char(merged, '\n');
@@ -115,10 +116,9 @@ int site_signers_parse(struct site *s, struct err *reterr)
         return 0;
     }
     if (!site_is_signed(s)) {
-        return err_set(reterr, -EINVAL,
-            "%s: this file has no key; add a line such as ~/.ssh/id_ed25519.pub has, or remove the "
-            "file",
-            found);
+        return err_at(reterr, -EINVAL, AT_FILE(found),
+            "this file has no key; add a line such as ~/.ssh/id_ed25519.pub has, or remove the "
+            "file");
     }
     tree_add(&s->files,
         (struct tree_entry){

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fnmatch.h>
 
+#include "diagnostic.h"
 #include "plan_keys.h"
 #include "scope.h"
 #include "shape.h"
@@ -139,10 +140,10 @@ static int parse_file(
     int rc = tree_text_read_shaped(&read.values, file->value, path, &shaping, reterr);
 
     if (rc == -E2BIG) {
-        return err_set(reterr, -EINVAL,
-            "%s: a site has at most %d values, with %d MiB after all aliases; store the rest with "
+        return err_at(reterr, -EINVAL, AT_FILE(path),
+            "a site has at most %d values, with %d MiB after all aliases; store the rest with "
             "decree import",
-            path, SITE_VALUES_MAX, VALUES_BYTES_MAX >> 20);
+            SITE_VALUES_MAX, VALUES_BYTES_MAX >> 20);
     }
     if (rc < 0 || tree_text_place(&read.values, "/", path, reterr) < 0) {
         return -EINVAL;
@@ -152,10 +153,9 @@ static int parse_file(
     sources->bytes += bytes_of(all) - bytes_before;
     for (size_t i = first; i < all->values.n; i++) {
         if (site_is_reserved(bytes_skip(all->values.entries[i].key, strlen(layer) - 1))) {
-            return err_set(reterr, -EINVAL,
-                "%s:%u: Decree keeps this name for itself; values for some hosts belong into "
-                "GROUP/" SITE_VALUES_FILE " or hosts/NAME.yaml",
-                path, all->values.entries[i].line);
+            return err_at(reterr, -EINVAL, AT_LINE(path, all->values.entries[i].line),
+                "Decree keeps this name for itself; values for some hosts belong into "
+                "GROUP/" SITE_VALUES_FILE " or hosts/NAME.yaml");
         }
     }
     return 0;
@@ -176,8 +176,8 @@ static int by_key_and_place(const void *a, const void *b)
 static int refuse_twice(const struct tree_entry *a, const struct tree_entry *b, struct err *reterr)
 {
     (void)text_refuse_key(reterr, layered_key_parse(a->key).setting, "keep only one of both");
-    err_prefix(
-        reterr, "%s:%u and %s:%u have the same name", a->source, a->line, b->source, b->line);
+    err_prefix(reterr, "%s:%u has the same name", b->source, b->line);
+    err_locate(reterr, AT_LINE(a->source, a->line));
     return -EINVAL;
 }
 

@@ -13,6 +13,7 @@
 #include <yaml.h>
 
 #include "base64.h"
+#include "diagnostic.h"
 #include "saved_text.h"
 #include "shape.h"
 #include "table.h"
@@ -445,7 +446,7 @@ static int refuse_entry(
     const struct tree_entry *e, const char *name, const char *why, struct err *reterr)
 {
     (void)text_refuse_key(reterr, e->key, why);
-    err_prefix(reterr, "%s%s%.0u", name, e->line != 0 ? ":" : "", e->line);
+    err_locate(reterr, AT_LINE(name, e->line));
     return -EINVAL;
 }
 

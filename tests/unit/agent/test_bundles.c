@@ -40,7 +40,7 @@ static char *render(const char *conf, const char *a, const char *part, const cha
     _cleanup_(rendered_deinit) struct rendered r = {0};
     _cleanup_inputs_ struct inputs *all = inputs_new(NULL);
     struct strbuf out = {0};
-    struct err e = {0};
+    _cleanup_err_ struct err e = {0};
     struct mirror *m;
 
     if (c.n_faults > 0) {
@@ -58,7 +58,7 @@ static char *render(const char *conf, const char *a, const char *part, const cha
         strbuf_append_bytes(&out, strbuf_bytes(&r.files[i].contents));
     }
     (void)mirror_free(m);
-    return e.text != NULL ? e.text : strbuf_take_cstr(&out);
+    return e.text != NULL ? xstrdup(e.text) : strbuf_take_cstr(&out);
 }
 
 static void expect(char *text_consume, const char *wanted)

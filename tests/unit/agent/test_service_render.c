@@ -147,7 +147,7 @@ TEST(service_render, file_that_fails_stops_its_service_but_not_one_of_confd)
     assert_non_null(strstr(l.err.text, "/missing"));
     l.s.is_confd = true;
     assert_int_equal(render(&l), 0);
-    assert_non_null(l.out.files[0].error);
+    assert_non_null(l.out.files[0].error.text);
     assert_out(&l, 1, "/good", "1");
 }
 
