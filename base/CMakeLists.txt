@@ -4,7 +4,7 @@ decree_library(base
     SOURCES
         alloc.c arena.c buf.c bytes.c diagnostic.c err.c grpc.c hmap.c log.c log_journal.c release.c
         text/base64.c text/codec.c text/crc32c.c text/duration.c text/quantity.c text/str_list.c text/suggest.c
-        text/escape.c text/ini_file.c text/long_numbers.c text/name_map.c text/name_set.c
+        text/diagnostic_map.c text/escape.c text/ini_file.c text/long_numbers.c text/name_map.c text/name_set.c
         text/lfs_pointer.c text/numbering.c text/saved_text.c
         os/address.c os/backoff.c os/bound_socket.c os/buggify.c os/diff.c os/file.c os/kept_lines.c
         os/shell_word.c os/thread.c

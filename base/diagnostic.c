@@ -254,6 +254,14 @@ void diagnostics_add_all(struct diagnostics *list, const struct diagnostics *fro
     }
 }
 
+void diagnostics_drop(struct diagnostics *list, size_t position)
+{
+    diagnostic_deinit(&list->all[position]);
+    list->n--;
+    memmove(
+        list->all + position, list->all + position + 1, (list->n - position) * sizeof(*list->all));
+}
+
 bool diagnostics_have(const struct diagnostics *list, const struct diagnostic *d)
 {
     for (size_t i = 0; i < list->n; i++) {

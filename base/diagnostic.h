@@ -97,6 +97,8 @@ _printf_(3, 4) struct diagnostic *diagnostics_add(
     struct diagnostics *list, struct source_place at, const char *format, ...);
 struct diagnostic *diagnostics_add_copy(struct diagnostics *list, const struct diagnostic *d);
 void diagnostics_add_all(struct diagnostics *list, const struct diagnostics *from);
+/* Removes an item, and keeps the order of the rest. */
+void diagnostics_drop(struct diagnostics *list, size_t position);
 /* Whether the diagnostic repeats an item of the list. */
 bool diagnostics_have(const struct diagnostics *list, const struct diagnostic *d);
 /* Returns a line for each item, without the last line break. The caller frees the result. */

@@ -49,7 +49,7 @@ cli_sources(site
 cli_sources(checks
     adoption_pages.c cron_clock.c drained_urls.c fleet_facts.c host_bundles.c host_files.c job_mistakes.c made_up_catalog.c offline_render.c
     offline_site.c rendered_diff.c service_diff.c
-    site_braces.c site_check.c site_jobs.c site_layers.c site_lint.c site_message.c site_missing_keys.c site_preview.c
+    site_braces.c site_check.c site_jobs.c site_layers.c site_lint.c site_message.c source_lines.c site_missing_keys.c site_preview.c
     site_typos.c site_undecided.c skipped_times.c)
 cli_sources(versions
     checkout.c checkout_extract.c checkout_signers.c export_note.c git_call.c git_history.c

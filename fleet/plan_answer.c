@@ -2,6 +2,8 @@
  * "diff_key" and "note". Keys are in base64. A stolen host may write any bytes. */
 #include "plan_answer.h"
 
+#include <limits.h>
+
 #include "shell_word.h"
 
 enum {
@@ -60,6 +62,93 @@ static struct plan_canary read_canary(struct arena *a, const json_t *json)
         .is_shrunk = field_flag(json, "shrunk")};
 }
 
+constexpr size_t PART_BYTES_MAX = 1024;
+
+static void write_part(json_t *record, const char *name, const char *text)
+{
+    _cleanup_free_ char *cut =
+        text != nullptr ? xstrndup(text, strnlen(text, PART_BYTES_MAX)) : nullptr;
+
+    field_set_text(record, name, cut);
+}
+
+static json_t *diagnostic_record_write(const struct diagnostic *d)
+{
+    if (d->at.line == 0) {
+        return json_null();
+    }
+    json_t *record = json_object();
+
+    write_part(record, "path", d->at.file);
+    field_set_count(record, "line", d->at.line);
+    field_set_count(record, "column", d->at.column);
+    write_part(record, "kind", diagnostic_kind_names[d->kind]);
+    write_part(record, "subject", d->subject);
+    write_part(record, "context", d->context);
+    write_part(record, "cause", d->cause);
+    write_part(record, "remedy", d->remedy);
+    field_set_flag(record, "sentence", d->has_remedy_sentence);
+    return record;
+}
+
+static const char *keep_part(struct arena *a, const char *text)
+{
+    if (text == nullptr) {
+        return nullptr;
+    }
+    return (const char *)arena_copy(a, bytes_make(text, strnlen(text, PART_BYTES_MAX))).data;
+}
+
+static const char *read_part(struct arena *a, const json_t *record, const char *name)
+{
+    return keep_part(a, json_string_value(json_object_get(record, name)));
+}
+
+static unsigned read_number(const json_t *record, const char *name)
+{
+    return (unsigned)MIN(field_count(record, name), (int64_t)UINT_MAX);
+}
+
+static enum diagnostic_kind read_kind(struct arena *a, const json_t *record)
+{
+    const int kind =
+        names_find(diagnostic_kind_names, DIAGNOSTIC_KINDS, field_text(a, record, "kind"));
+
+    return kind >= 0 ? (enum diagnostic_kind)kind : DIAGNOSTIC_OTHER;
+}
+
+static struct diagnostic diagnostic_record_read(
+    struct arena *a, const json_t *record, const char *whole_text)
+{
+    const struct source_place at = {
+        read_part(a, record, "path"), read_number(record, "line"), read_number(record, "column")};
+    const char *cause = read_part(a, record, "cause");
+
+    if (at.file == nullptr || at.line == 0 || cause == nullptr) {
+        return (struct diagnostic){.cause = keep_part(a, whole_text)};
+    }
+    return (struct diagnostic){.at = at,
+        .kind = read_kind(a, record),
+        .cause = cause,
+        .remedy = read_part(a, record, "remedy"),
+        .subject = read_part(a, record, "subject"),
+        .context = read_part(a, record, "context"),
+        .has_remedy_sentence = field_flag(record, "sentence")};
+}
+
+static struct diagnostics read_warnings(struct arena *a, const json_t *json)
+{
+    const struct texts texts = field_texts(a, json, "warnings");
+    const json_t *records = json_object_get(json, "warning_parts");
+    struct diagnostics list = {.n = texts.n};
+
+    list.all = texts.n > 0 ? arena_calloc(a, texts.n, sizeof(*list.all)) : nullptr;
+    for (size_t i = 0; i < texts.n; i++) {
+        list.all[i] = diagnostic_record_read(a, json_array_get(records, i), texts.items[i]);
+    }
+    return list;
+}
+
 static struct plan_line read_line(struct arena *a, const json_t *json)
 {
     int result = names_find(plan_result_names, PLAN_RESULTS, field_text(a, json, "result"));
@@ -83,7 +172,8 @@ static struct plan_line read_line(struct arena *a, const json_t *json)
         .setup = read_setup(a, json),
         .is_undecided = field_flag(json, "undecided"),
         .is_edit = field_flag(json, "edited"),
-        .warnings = field_texts(a, json, "warnings"),
+        .warnings = read_warnings(a, json),
+        .error = diagnostic_record_read(a, json_object_get(json, "note_parts"), ""),
         .hazards = hazards_read(a, json),
         .canary = read_canary(a, json_object_get(json, "canary"))};
 }
@@ -234,6 +324,21 @@ static void write_units(const struct plan_line *line, json_t *json)
     }
 }
 
+/* Scripts read the whole texts. The second list has the same order. */
+static void write_warnings(const struct diagnostics *warnings, json_t *json)
+{
+    json_t *texts = json_array(), *records = json_array();
+
+    for (size_t i = 0; i < warnings->n; i++) {
+        _cleanup_free_ char *text = diagnostic_text(&warnings->all[i]);
+
+        (void)json_array_append_new(texts, text_json(text));
+        (void)json_array_append_new(records, diagnostic_record_write(&warnings->all[i]));
+    }
+    (void)json_object_set_new(json, "warnings", texts);
+    (void)json_object_set_new(json, "warning_parts", records);
+}
+
 json_t *plan_line_json(const struct plan_line *line, const char *host)
 {
     _cleanup_free_ char *note = plan_line_note(line, host);
@@ -252,7 +357,10 @@ json_t *plan_line_json(const struct plan_line *line, const char *host)
     field_set_flag(json, "undecided", line->is_undecided);
     field_set_flag(json, "edited", line->is_edit);
     if (line->warnings.n > 0) {
-        (void)json_object_set_new(json, "warnings", texts_json(line->warnings));
+        write_warnings(&line->warnings, json);
+    }
+    if (line->error.at.line != 0) {
+        (void)json_object_set_new(json, "note_parts", diagnostic_record_write(&line->error));
     }
     field_set_texts(json, "deleted", line->deleted);
     hazards_write(line->hazards, json);

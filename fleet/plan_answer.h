@@ -8,6 +8,7 @@
 #define DECREE_FLEET_PLAN_ANSWER_H
 
 #include "amount.h"
+#include "diagnostic.h"
 #include "hazard.h"
 #include "reason.h"
 
@@ -111,7 +112,8 @@ struct plan_line {
     bool is_diff_sealed;   /* the diff is encrypted for the command; see SITE_PROPOSED_READER */
     bool is_undecided;     /* its check reads no changed file, and fails with the present files */
     bool is_edit;          /* the files differ only because somebody has edited them */
-    struct texts warnings;
+    struct diagnostics warnings;
+    struct diagnostic error; /* the cause of `reason` in its parts; only valid with a line */
     struct hazards hazards;
     struct texts units[PLAN_UNIT_VERBS];
     struct plan_drift *drift;

@@ -130,6 +130,8 @@ bool reference_render(
     struct render *r, const char *place, struct value_pair value, struct value *ret);
 /* Fails if a value refers to a key that its file may not read. */
 bool reference_check_key(struct render *r, struct bytes key);
+/* Places a diagnostic about this line of the value's template at the value in its file. */
+void reference_locate(const struct reference *x, unsigned line, struct diagnostic *d);
 void references_deinit(struct render *r);
 
 /* observe.c */

@@ -64,7 +64,7 @@ bool return_missing_key(struct render *r, struct bytes key, struct value *ret)
     }
     (void)call_fail(r, "key does not exist: %s", name);
     r->call_error.kind = DIAGNOSTIC_MISSING_KEY;
-    diagnostic_set(&r->call_error.subject, name);
+    diagnostic_set(&r->call_error.subject, shown.data == key.data ? name : NULL);
     return false;
 }
 

@@ -5,7 +5,7 @@
 
 struct lint {
     const struct template *t;
-    void (*warn)(void *data, const char *text);
+    void (*warn)(void *data, const struct diagnostic *warning);
     void *data;
     bool minds_time;
 };
@@ -17,15 +17,14 @@ static void lint_list(const struct lint *l, const struct node_list *list);
 
 _printf_(3, 4) static void warn(const struct lint *l, const struct node *n, const char *fmt, ...)
 {
-    _cleanup_strbuf_ struct strbuf text = {0};
     va_list ap;
 
     decree_assert(n->line > 0);
-    strbuf_printf(&text, "%s:%u: ", l->t->name, n->line);
     va_start(ap, fmt);
-    strbuf_vprintf(&text, fmt, ap);
+    _cleanup_diagnostic_ struct diagnostic warning =
+        diagnostic_vmake(AT_LINE(l->t->name, n->line), fmt, ap);
     va_end(ap);
-    l->warn(l->data, strbuf_cstr(&text));
+    l->warn(l->data, &warning);
 }
 
 static bool is_function(const struct node *n, const char *name)
@@ -138,7 +137,7 @@ static void lint_list(const struct lint *l, const struct node_list *list)
 }
 
 void template_lint(const struct template *t, bool minds_time,
-    void (*warn_cb)(void *data, const char *text), void *data)
+    void (*warn_cb)(void *data, const struct diagnostic *warning), void *data)
 {
     struct lint l = {.t = t, .warn = warn_cb, .data = data, .minds_time = minds_time};
 

@@ -8,12 +8,25 @@
 
 enum { TEXTS_BYTES_MAX = 1 << 20, TYPO_LETTERS_MAX = 2 };
 
-static void warn(struct render *r, const char *text)
+static void report(struct render *r, struct diagnostic warning_consume)
 {
-    if (r->env->warn != NULL) {
-        _cleanup_free_ char *line = xasprintf("%s:%u: %s", r->t->name, r->at->line, text);
+    _cleanup_diagnostic_ struct diagnostic warning = warning_consume;
 
-        r->env->warn(r->env->data, line);
+    if (r->reference != nullptr) {
+        reference_locate(r->reference, r->at->line, &warning);
+    } else {
+        diagnostic_locate(&warning, AT_LINE(r->t->name, r->at->line));
+    }
+    r->env->warn(r->env->data, &warning);
+}
+
+static void warn(struct render *r, enum diagnostic_kind kind, const char *sentence)
+{
+    if (r->env->warn != nullptr) {
+        struct diagnostic warning = diagnostic_fixed(NOWHERE, sentence);
+
+        warning.kind = kind;
+        report(r, warning);
     }
 }
 
@@ -43,46 +56,46 @@ void observe_field(struct render *r, const struct value_map *m, struct bytes nam
     }
 }
 
-/* The caller's. */
-static char *describe_missing(struct missing_field missing)
+/* Returns the remedy, which the caller frees. */
+static char *advise_on_field(const struct value_map *map, const char *name)
 {
-    _cleanup_free_ char *name = xstrndup((const char *)missing.name.data, missing.name.len);
     _cleanup_arena_ struct arena memory = {0};
     struct suggestion near = {0};
-    struct strbuf text = {0};
 
-    for (size_t i = 0; i < missing.map->len; i++) {
-        suggestion_offer(
-            &near, name, (const char *)arena_copy(&memory, missing.map->entries[i].key).data);
+    for (size_t i = 0; i < map->len; i++) {
+        suggestion_offer(&near, name, (const char *)arena_copy(&memory, map->entries[i].key).data);
     }
-    strbuf_printf(
-        &text, "this prints <no value>: %.*s has no field %s; ", TEXT_ARG(missing.map->key), name);
     if (near.best != NULL && near.distance <= TYPO_LETTERS_MAX) {
-        strbuf_printf(&text, "did you mean %s?", near.best);
-    } else {
-        strbuf_printf(&text, "add it there, or give it a default: fallback DEFAULT .%s", name);
+        return xasprintf("did you mean %s?", near.best);
     }
-    return strbuf_take_cstr(&text);
+    return xasprintf("add it there, or give it a default: fallback DEFAULT .%s", name);
+}
+
+static struct diagnostic describe_missing(struct missing_field missing)
+{
+    _cleanup_free_ char *name = xstrndup((const char *)missing.name.data, missing.name.len);
+    _cleanup_free_ char *remedy = advise_on_field(missing.map, name);
+    struct diagnostic warning =
+        diagnostic_make(NOWHERE, "this prints <no value>: %.*s has no field %s; %s",
+            TEXT_ARG(missing.map->key), name, remedy);
+
+    warning.kind = DIAGNOSTIC_MISSING_FIELD;
+    diagnostic_set(&warning.subject, name);
+    return warning;
 }
 
 static void observe_no_value(struct render *r)
 {
-    _cleanup_free_ char *text = NULL;
-
     if (r->env->on_no_value != NULL) {
         r->env->on_no_value(r->env->data);
     }
-    if (r->lacks_own_entry && r->missing.map == NULL) {
-        return;
-    }
     if (r->missing.map != NULL && r->env->warn != NULL) {
-        text = describe_missing(r->missing);
+        report(r, describe_missing(r->missing));
+    } else if (!r->lacks_own_entry) {
+        warn(r, DIAGNOSTIC_NO_VALUE,
+            "this prints <no value>: the field is missing or null; correct its name, or give it a "
+            "default. For braces that belong to the file, set delimiters = [[ ]]");
     }
-    warn(r,
-        text != NULL ? text
-                     : "this prints <no value>: the field is missing or null. Correct its name, or "
-                       "give it a "
-                       "default; for braces that belong to the file, set delimiters = [[ ]]");
 }
 
 void observe_output(struct render *r, const struct value *v)
@@ -90,7 +103,7 @@ void observe_output(struct render *r, const struct value *v)
     if (value_is_nil(v)) {
         observe_no_value(r);
     } else if (v->is_of_yaml && (v->type == VALUE_MAP || v->type == VALUE_ANYS)) {
-        warn(r,
+        warn(r, DIAGNOSTIC_WHOLE_VALUE,
             "this prints a whole list or map in Go's notation; use range, join, toJson or toYaml");
     }
 }
@@ -108,9 +121,9 @@ static bool is_false_or_zero(const struct value *v)
 void observe_range(struct render *r, const struct value *v)
 {
     if (v->is_of_yaml && v->type == VALUE_INT) {
-        warn(r,
-            "range gets a number from the values, and counts from 0 up to it. For a list, put "
-            "brackets around the value; to count, write range seq 1 N");
+        warn(r, DIAGNOSTIC_RANGE_OF_NUMBER,
+            "range gets a number from the values, and counts from 0 up to it; for a list, put "
+            "brackets around the value. To count, write range seq 1 N");
     }
 }
 
@@ -183,9 +196,9 @@ void observe_skip(struct render *r, const struct node *branch, const struct valu
     for (const struct node *n = branch->u.branch.list.first; n != NULL; n = n->next) {
         if (prints_condition(branch, n)) {
             r->at = branch;
-            warn(r,
-                "the value is false or 0, so the line that prints it is left out. To ask whether "
-                "it is set, write if defined X; to leave out 0, write if ne X 0");
+            warn(r, DIAGNOSTIC_SKIPPED_ZERO,
+                "the value is false or 0, so the line that prints it is left out; to ask whether "
+                "it is set, write if defined X. To leave out 0, write if ne X 0");
             return;
         }
     }
@@ -206,9 +219,9 @@ static void observe_printf(struct render *r, const struct call *c, const struct 
             return;
         }
     }
-    warn(r,
+    warn(r, DIAGNOSTIC_BAD_VERB,
         "printf writes %! into the file, since a verb does not fit its value, or their numbers "
-        "differ. %v takes any value");
+        "differ; %v takes any value");
 }
 
 static void observe_join(struct render *r, const struct value *list)
@@ -221,9 +234,9 @@ static void observe_join(struct render *r, const struct value *list)
 static void observe_default(struct render *r, const struct call *c)
 {
     if (is_false_or_zero(&c->args[1]) && value_truth(&c->args[0])) {
-        warn(r,
-            "default replaces a false or 0 that is in the values. Write fallback, which replaces "
-            "only a missing value; or write or X DEFAULT if you mean it");
+        warn(r, DIAGNOSTIC_REPLACED_ZERO,
+            "default replaces a false or 0 that is in the values; write fallback, which replaces "
+            "only a missing value, or write or X DEFAULT if you mean it");
     }
 }
 

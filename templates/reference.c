@@ -12,6 +12,7 @@ enum { CHAIN_MAX = 32 }; /* real chains have up to five values */
 
 struct reference {
     struct hmap_node node;
+    const char *place;         /* "FILE:LINE", as its shape stores it */
     char *key;                 /* owned */
     struct template *template; /* owned; the result may point into it */
     struct reference *outer;   /* refers to it, while it is being rendered */
@@ -30,6 +31,18 @@ void references_deinit(struct render *r)
         free(x);
     }
     hmap_deinit(&r->references);
+}
+
+void reference_locate(const struct reference *x, unsigned line, struct diagnostic *d)
+{
+    const char *colon = strrchr(x->place, ':');
+
+    diagnostic_locate(d, AT_LINE(x->key, line));
+    if (colon != nullptr) {
+        _cleanup_free_ char *file = xstrndup(x->place, (size_t)(colon - x->place));
+
+        diagnostic_relocate(d, AT_LINE(file, strtoul(colon + 1, nullptr, 10)));
+    }
 }
 
 bool reference_check_key(struct render *r, struct bytes key)
@@ -65,8 +78,9 @@ static struct reference *find_reference(
         return NULL;
     }
     x = xmalloc(sizeof(*x));
-    *x = (struct reference){
-        .key = xstrndup((const char *)value.key.data, value.key.len), .template = t};
+    *x = (struct reference){.place = place,
+        .key = xstrndup((const char *)value.key.data, value.key.len),
+        .template = t};
     hmap_insert(&r->references, &x->node, hash);
     return x;
 }

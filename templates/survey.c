@@ -35,9 +35,9 @@ static void walk_template(struct walk *w, const struct template *t, bool has_own
 static void walk_list(struct scope s, const struct node_list *list);
 static void walk_pipe(struct scope *s, const struct node *pipe, bool is_condition);
 
-static struct template_place place_of(const struct scope *s, const struct node *n)
+static struct source_place place_of(const struct scope *s, const struct node *n)
 {
-    return (struct template_place){s->t->name, n->line};
+    return AT_LINE(s->t->name, n->line);
 }
 
 static bool calls(const struct node *command, const char *name)
@@ -140,7 +140,7 @@ static void report_read(
 
 /* ---- pipelines ---- */
 
-static void report_habit(const struct scope *s, struct template_place at, const char *text)
+static void report_habit(const struct scope *s, struct source_place at, const char *text)
 {
     if (s->w->survey->on_habit != NULL) {
         s->w->survey->on_habit(s->w->survey->data, at, text);
@@ -317,8 +317,7 @@ static void walk_text(const struct scope *s, const struct node *n)
                 size_t pos = bytes_find(source, bytes_skip(text, at), n->pos);
 
                 report_habit(s,
-                    (struct template_place){s->t->name,
-                        1 + (unsigned)bytes_count_byte(bytes_make(source.data, pos), '\n')},
+                    AT_LINE(s->t->name, 1 + bytes_count_byte(bytes_make(source.data, pos), '\n')),
                     "{% … %} is Jinja, and would reach the file as it is. Write {{if …}} or "
                     "{{range …}} with {{end}}; or ship the file with copy = NAME");
                 return;
@@ -366,8 +365,7 @@ static void check_line_ends(const struct scope *s)
 
     if (at < source.len) {
         report_habit(s,
-            (struct template_place){
-                s->t->name, 1 + (unsigned)bytes_count_byte(bytes_make(source.data, at), '\n')},
+            AT_LINE(s->t->name, 1 + bytes_count_byte(bytes_make(source.data, at), '\n')),
             "this line ends with CRLF, and so will the line in the file. Save the template with "
             "LF; "
             "for a carriage return that you mean, write {{\"\\r\"}}");

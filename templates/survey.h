@@ -5,14 +5,9 @@
 
 #include "template.h"
 
-struct template_place {
-    const char *file;
-    unsigned line;
-};
-
 /* A call that reads keys, or a call of groupHosts, hostLabel or hostFact. */
 struct template_read {
-    struct template_place at;
+    struct source_place at;
     const char *function;
     /* Its first argument. A star stands for each part that print or printf computes. NULL if
      * nothing is known. */
@@ -27,9 +22,9 @@ struct template_survey {
     const char *member_key; /* the pattern of {{.key}}; or NULL */
     void (*on_read)(void *data, const struct template_read *read);
     /* A field of the template's own data, such as {{.name}}. */
-    void (*on_field)(void *data, struct template_place at, struct bytes name);
-    /* Habits of Jinja and Helm. The text has the remedy. */
-    void (*on_habit)(void *data, struct template_place at, const char *text);
+    void (*on_field)(void *data, struct source_place at, struct bytes name);
+    /* Habits of Jinja and Helm. The text is a fixed sentence with the remedy. */
+    void (*on_habit)(void *data, struct source_place at, const char *text);
     /* Each name after a dot, whatever data it belongs to. */
     void (*on_name)(void *data, struct bytes name);
 };

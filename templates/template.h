@@ -163,8 +163,8 @@ struct template_env {
     const char *const *field_names;
     const char *const *field_values;
     const char *value_key; /* not NULL: a further field, {{.value}}, has the `value` of this key */
-    /* "NAME:LINE: text" for output that nobody can have meant. May be NULL. */
-    void (*warn)(void *data, const char *text);
+    /* Reports output that nobody can have meant. May be NULL. */
+    void (*warn)(void *data, const struct diagnostic *warning);
     /* Whether this is the name of a host that a check has made up. May be NULL. */
     bool (*is_made_up_host)(struct bytes name);
     /* The template prints a missing value. May be NULL. */
@@ -220,9 +220,9 @@ int template_test_key(
 int template_expand(const char *name, struct bytes source, size_t n, const char *const *names,
     const char *const *values, struct strbuf *out, struct err *reterr);
 
-/* Calls warn with "NAME:LINE: text" for each call whose result surprises people although confd
+/* Calls warn for each call whose result surprises people although confd
  * gives the same, such as `ls "/"`; with minds_time also for `datetime`. */
 void template_lint(const struct template *t, bool minds_time,
-    void (*warn)(void *data, const char *text), void *data);
+    void (*warn)(void *data, const struct diagnostic *warning), void *data);
 
 #endif

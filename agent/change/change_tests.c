@@ -192,13 +192,15 @@ void change_note_left_out(const struct change *c, struct rendered *r)
 {
     for (size_t i = 0; i < r->n; i++) {
         if (c->files[i].notes.why_left_out != NULL) {
-            rendered_note_left_out(r, r->files[i].member, c->files[i].notes.why_left_out);
+            rendered_note_left_out(r, r->files[i].member,
+                &(struct diagnostic){.cause = c->files[i].notes.why_left_out});
             r->files[i].is_left_out = true;
         }
     }
     for (size_t i = r->n; i < c->n; i++) { /* lost files, which cannot be removed */
         if (c->files[i].notes.why_left_out != NULL) {
-            rendered_note_left_out(r, c->files[i].dest, c->files[i].notes.why_left_out);
+            rendered_note_left_out(
+                r, c->files[i].dest, &(struct diagnostic){.cause = c->files[i].notes.why_left_out});
         }
     }
 }

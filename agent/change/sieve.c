@@ -90,7 +90,7 @@ enum sieve_step sieve_step(
     } else if (s->width == 1) {
         _cleanup_free_ char *why = xasprintf("the check %s", failure);
 
-        rendered_note_left_out(r, s->members[s->next].name, why);
+        rendered_note_left_out(r, s->members[s->next].name, &(struct diagnostic){.cause = why});
         s->members[s->next++].is_bad = true;
     } else {
         s->width /= 2;

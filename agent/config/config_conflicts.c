@@ -6,10 +6,10 @@
 #include "service_job.h"
 
 void config_add_fault(
-    struct services_config *c, const char *group, const char *name, const char *text)
+    struct services_config *c, const char *group, const char *name, const struct diagnostic *d)
 {
-    LIST_ADD(c->faults, c->n_faults) =
-        (struct service_fault){xstrdup(name), xstrdup(text), group != NULL ? xstrdup(group) : NULL};
+    LIST_ADD(c->faults, c->n_faults) = (struct service_fault){xstrdup(name), diagnostic_text(d),
+        group != NULL ? xstrdup(group) : NULL, diagnostic_copy(d)};
 }
 
 /* Searches the c->n services that are settled. */
@@ -39,11 +39,11 @@ static int claim(struct services_config *c, const struct service *s, const struc
     if (s->group != NULL) {
         const struct service *owner = find_service(c, first->service);
         const char *group = owner != NULL ? owner->group : NULL;
+        _cleanup_free_ char *conf = service_site_path(s);
 
-        return err_set(reterr, -EEXIST,
-            "%s/conf.d/%s.conf: dest %s belongs to the service %s%s%s already", s->group, s->name,
-            f->dest, first->service, group != NULL ? " of the group " : "",
-            group != NULL ? group : "");
+        return err_at(reterr, -EEXIST, AT_FILE(conf),
+            "dest %s belongs to the service %s%s%s already", f->dest, first->service,
+            group != NULL ? " of the group " : "", group != NULL ? group : "");
     }
     return err_set(reterr, -EEXIST, "%s%s: dest %s belongs to the service %s already%s%s",
         s->is_confd ? f->name : s->name, s->is_confd ? "" : ".conf", f->dest, first->service,
@@ -83,7 +83,7 @@ static bool claim_all(struct services_config *c, struct service *s)
             s->files[kept++] = s->files[i];
             continue;
         }
-        config_add_fault(c, s->group, s->name, e.text);
+        config_add_fault(c, s->group, s->name, e.parts);
         if (!s->is_confd) {
             return false;
         }
@@ -206,9 +206,7 @@ static void drop_overridden_faults(struct services_config *c)
         struct service_fault f = c->faults[i];
 
         if (f.group != NULL && overrides(find_service(c, f.name), f.group, f.name)) {
-            free(f.name);
-            free(f.text);
-            free(f.group);
+            service_fault_deinit(&f);
         } else {
             c->faults[kept++] = f;
         }
@@ -235,17 +233,23 @@ static int by_rank(const void *a, const void *b)
 static bool claim_name(struct services_config *c, const struct service *s)
 {
     const struct service *last = c->n > 0 ? c->services[c->n - 1] : NULL;
-    _cleanup_free_ char *text = NULL;
+    _cleanup_diagnostic_ struct diagnostic fault = {};
 
     if (last == NULL || strcmp(last->name, s->name) != 0) {
         return true;
     }
-    text = s->group == NULL
-        ? xasprintf("two files of conf.d make a service called %s: rename one of them", s->name)
-        : xasprintf("%s/conf.d/%s.conf: the group %s has a service of this name too, and a host is "
-                    "in both groups: rename one of the files",
-              s->group, s->name, last->group);
-    config_add_fault(c, s->group, s->name, text);
+    if (s->group == NULL) {
+        fault = diagnostic_make(
+            NOWHERE, "two files of conf.d make a service called %s: rename one of them", s->name);
+    } else {
+        _cleanup_free_ char *conf = service_site_path(s);
+
+        fault = diagnostic_make(AT_FILE(conf),
+            "the group %s has a service of this name too, and a host is in both groups: rename one "
+            "of the files",
+            last->group);
+    }
+    config_add_fault(c, s->group, s->name, &fault);
     return false;
 }
 

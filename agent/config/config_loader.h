@@ -33,7 +33,7 @@ size_t loader_seek(const struct loader *l, const char *path);
 const struct config_text *loader_find_text(const struct loader *l, const char *path);
 int loader_read(
     struct loader *l, const char *path, size_t size_max, struct strbuf *ret, struct err *reterr);
-void loader_warn(struct loader *l, char *text_consume);
+void loader_warn(struct loader *l, const struct diagnostic *warning);
 /* path: of the service's file. */
 int loader_add_templates(struct loader *l, const char *path, struct service *s, struct err *reterr);
 void loader_free_templates(struct loader *l);
@@ -55,7 +55,7 @@ int loader_choose_for_host(
 
 /* config_conflicts.c */
 void config_add_fault(
-    struct services_config *c, const char *group, const char *name, const char *text);
+    struct services_config *c, const char *group, const char *name, const struct diagnostic *d);
 /* Sorts the services, and removes each service whose name or file is taken. */
 void config_settle(struct services_config *c);
 

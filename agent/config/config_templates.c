@@ -107,20 +107,23 @@ int loader_read(
     return 0;
 }
 
-void loader_warn(struct loader *l, char *text_consume)
+void loader_warn(struct loader *l, const struct diagnostic *warning)
 {
     if (!l->from->is_elsewhere) {
-        log_warn("%s", text_consume);
+        _cleanup_free_ char *text = diagnostic_text(warning);
+
+        log_warn("%s", text);
     }
-    LIST_ADD(l->c->warnings, l->c->n_warnings) = text_consume;
+    (void)diagnostics_add_copy(&l->c->warnings, warning);
 }
 
-static void warn_lint(void *data, const char *text)
+static void warn_lint(void *data, const struct diagnostic *found)
 {
     struct loader *l = data;
+    struct diagnostic warning = *found;
 
-    loader_warn(l,
-        xasprintf("%s%s", l->from->is_elsewhere ? "" : "template does what may surprise: ", text));
+    warning.context = l->from->is_elsewhere ? nullptr : "template does what may surprise";
+    loader_warn(l, &warning);
 }
 
 /* A template that is being loaded. An included file has the syntax of the outer file. */
@@ -281,7 +284,7 @@ static int check_stamp(const char *path, const struct service *s, struct err *re
     return 0;
 }
 
-static void note_field(void *data, struct template_place at _unused_, struct bytes name)
+static void note_field(void *data, struct source_place at _unused_, struct bytes name)
 {
     struct service_file *f = data;
 

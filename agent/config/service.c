@@ -177,7 +177,7 @@ void service_file_deinit(struct service_file *f)
         free(f->owners.patterns[i]);
         free(f->owners.absent[i]);
     }
-    free(f->owners.error);
+    diagnostic_deinit(&f->owners.error);
     buf_unref(f->copy);
     tree_deinit(&f->named_copies);
     command_set(&f->reload, NULL);
@@ -326,8 +326,8 @@ void service_file_take_absent_id(
         return;
     }
     f->owners.absent[id] = xstrdup(from->owners.absent[id]);
-    if (f->owners.error == NULL) {
-        f->owners.error = xstrdup(from->owners.error);
+    if (f->owners.error.cause == NULL) {
+        f->owners.error = diagnostic_copy(&from->owners.error);
     }
 }
 

@@ -30,6 +30,7 @@
 #include "announce_spec.h"
 #include "buf.h"
 #include "command.h"
+#include "diagnostic.h"
 #include "err.h"
 #include "file.h"
 #include "file_digest.h"
@@ -89,7 +90,7 @@ static inline unsigned *file_id_in(
 struct owner_names {
     char *patterns[FILE_IDS]; /* of a set: with SERVICE_SET_NAME */
     char *absent[FILE_IDS];   /* a setup has yet to create them */
-    char *error;              /* about the first of those, for a host without setups */
+    struct diagnostic error;  /* about the first of those, for a host without setups */
 };
 
 struct taken_names {
@@ -346,5 +347,11 @@ static inline bool service_has_hooks(const struct service *s)
 
 /* "nginx" or "haproxy" if its reload or its check names this program; else NULL. */
 const char *service_proxy_program(const struct service *s);
+
+/* Returns the path of the file of a group's service within its site, which the caller frees. */
+static inline char *service_site_path(const struct service *s)
+{
+    return xasprintf("%s/conf.d/%s.conf", s->group, s->name);
+}
 
 #endif

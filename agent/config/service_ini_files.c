@@ -197,8 +197,8 @@ static int take_absent_id(struct parser *p, enum file_id which, const char *name
     if (!p->origin->may_lack_owners) {
         return fail(p, "%s", error);
     }
-    if (p->file->owners.error == NULL) {
-        p->file->owners.error = xasprintf("%s:%d: %s", p->path, p->line, error);
+    if (p->file->owners.error.cause == NULL) {
+        p->file->owners.error = diagnostic_make(AT_LINE(p->path, p->line), "%s", error);
     }
     *file_id_in(&p->file->attrs, &p->file->dirs.attrs, which) = 0;
     p->file->owners.absent[which] = xstrdup(name);

@@ -87,7 +87,7 @@ static void load_file(struct loader *l, const char *file)
         service_set_scopes(s);
     }
     if (rc < 0) {
-        config_add_fault(l->c, origin.group, name, e.text);
+        config_add_fault(l->c, origin.group, name, e.parts);
         service_free(s);
         if (l->bundle != NULL) {
             want_paths_of_fault(l, name, strbuf_bytes(&text));
@@ -141,7 +141,7 @@ static int load_dir(struct loader *l, const char *below, struct err *reterr)
             _cleanup_err_ struct err e = {0};
 
             if (load_dir(l, deeper, &e) < 0) {
-                config_add_fault(l->c, NULL, fault, e.text);
+                config_add_fault(l->c, NULL, fault, e.parts);
             }
         } else if ((is_ini || ends_with(name, "toml")) && l->n_files++ < CONFIG_FILES_MAX) {
             load_file(l, file);
@@ -242,22 +242,24 @@ static void load_bundle(
         } else if (strcmp(path, SITE_GIVEN_UP) == 0 && b->files[i].text.len > 0) {
             wanted_paths_add_given_up(c->paths, b->group, b->files[i].text, from->host.name);
         } else if (fnmatch("conf.d/[!.]*[!~]", path, 0) == 0) {
-            loader_warn(&l,
-                xasprintf("not a service: %s/%s; a group's services are the files NAME.conf "
-                          "directly in conf.d",
-                    b->group, path));
+            _cleanup_diagnostic_ struct diagnostic warning = diagnostic_make(NOWHERE,
+                "not a service: %s/%s; a group's services are the files NAME.conf directly in "
+                "conf.d",
+                b->group, path);
+
+            loader_warn(&l, &warning);
         }
     }
 }
 
 /* A section with a condition may be meant for other hosts, so only its render can tell. */
-static const char *find_absent_owner(const struct service *s)
+static const struct diagnostic *find_absent_owner(const struct service *s)
 {
     for (const struct service_file *f = s->files; f < s->files + s->n_files; f++) {
         const bool may_be_off = s->when != NULL || f->when != NULL || file_is_for_others(&f->hosts);
 
-        if (f->owners.error != NULL && !may_be_off) {
-            return f->owners.error;
+        if (f->owners.error.cause != NULL && !may_be_off) {
+            return &f->owners.error;
         }
     }
     return NULL;
@@ -275,7 +277,7 @@ static void refuse_absent_owners(struct services_config *c)
     }
     for (size_t i = 0; i < c->n; i++) {
         struct service *s = c->services[i];
-        const char *error = find_absent_owner(s);
+        const struct diagnostic *error = find_absent_owner(s);
 
         if (error == NULL) {
             c->services[kept++] = s;
@@ -316,12 +318,18 @@ int services_config_load(
     return rc;
 }
 
+void service_fault_deinit(struct service_fault *f)
+{
+    free(f->name);
+    free(f->text);
+    free(f->group);
+    diagnostic_deinit(&f->parts);
+}
+
 void service_faults_free(struct service_fault *faults, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
-        free(faults[i].name);
-        free(faults[i].text);
-        free(faults[i].group);
+        service_fault_deinit(&faults[i]);
     }
     free(faults);
 }
@@ -332,7 +340,7 @@ void services_config_deinit(struct services_config *c)
         service_free(c->services[i]);
     }
     service_faults_free(c->faults, c->n_faults);
-    texts_free(c->warnings, c->n_warnings);
+    diagnostics_deinit(&c->warnings);
     claims_deinit(&c->claims);
     wanted_paths_replace(&c->paths, NULL);
     free(c->services);

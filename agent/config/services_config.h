@@ -5,6 +5,7 @@
 #define DECREE_AGENT_SERVICES_CONFIG_H
 
 #include "claims.h"
+#include "diagnostic.h"
 #include "wanted_paths.h"
 
 enum {
@@ -48,6 +49,7 @@ struct service_fault {
                     with this name may exist: without the file, or from a different file */
     char *text;  /* what is wrong, with file and line */
     char *group; /* NULL for a local file */
+    struct diagnostic parts; /* of the text */
 };
 
 struct services_config {
@@ -55,8 +57,7 @@ struct services_config {
     size_t n;
     struct service_fault *faults; /* owned */
     size_t n_faults;
-    char **warnings; /* owned; logged already, unless is_elsewhere */
-    size_t n_warnings;
+    struct diagnostics warnings; /* logged already, unless is_elsewhere */
     struct wanted_paths *paths; /* a reference, or NULL */
     struct claims claims; /* Ask them before a service with a fault goes on in its former form: its
                              files may belong to a different service now. */
@@ -68,6 +69,7 @@ struct services_config {
 int services_config_load(
     const struct config_sources *from, struct services_config *ret, struct err *reterr);
 void services_config_deinit(struct services_config *c);
+void service_fault_deinit(struct service_fault *f);
 void service_faults_free(struct service_fault *faults, size_t n);
 
 #endif

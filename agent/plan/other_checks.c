@@ -71,12 +71,12 @@ static void tell(const struct other_checks *o, struct plan_line line)
     o->env.on_line(o->env.data, current(o)->s, &line);
 }
 
-static void tell_warning(const struct other_checks *o, char *text, const char *output_path)
+static void tell_warning(const struct other_checks *o, const char *text, const char *output_path)
 {
     tell(o,
         (struct plan_line){.result = PLAN_NO_CHECK,
             .reason = {.cause = "", .output_path = output_path},
-            .warnings = {&text, 1}});
+            .warnings = {&(struct diagnostic){.cause = text}, 1}});
 }
 
 /* With report_output, the error has the output, which may quote proposed values. */

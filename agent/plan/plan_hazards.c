@@ -67,7 +67,7 @@ void plan_hazards_warn(struct hazards list, struct rendered *r)
         _cleanup_free_ char *text = hazard_describe(&list.all[i]);
 
         if (!list.all[i].is_old) {
-            rendered_warn(r, text);
+            rendered_warn(r, &(struct diagnostic){.cause = text});
         }
     }
 }
@@ -83,7 +83,7 @@ void plan_hazards_name_access(const struct change *c, struct rendered *r)
             text = xasprintf("%s gets a secret, so other users can no longer read it", f->dest);
         }
         if (text != NULL && change_is_revert(c)) {
-            rendered_warn(r, text);
+            rendered_warn(r, &(struct diagnostic){.cause = text});
         }
     }
 }

@@ -163,7 +163,7 @@ static void finish(struct plan_service *t, enum plan_result result, const char *
     }
     add_hazards(t);
     plan_hazards_name_access(&t->change, &t->rendered);
-    t->line.warnings = (struct texts){t->rendered.warnings, t->rendered.n_warnings};
+    t->line.warnings = t->rendered.warnings;
     if (note[0] == '\0' && left_out != NULL) {
         note = left_out;
         t->line.reason.left_out = (struct texts){t->rendered.left_out, t->rendered.n_left_out};
@@ -179,6 +179,12 @@ static void finish(struct plan_service *t, enum plan_result result, const char *
     t->line.reason.cause = keep_text(t, note);
     t->line.reload = keep_text(t, t->is_unchanged ? "" : reload);
     finish_silently(t);
+}
+
+static void finish_failed(struct plan_service *t, enum plan_result result, const struct err *e)
+{
+    t->line.error = *e->parts;
+    finish(t, result, e->text);
 }
 
 /* ---- jobs ---- */
@@ -387,7 +393,7 @@ static void compare(struct plan_service *t)
     }
     for (size_t i = 0; i < t->rendered.n; i++) {
         if (t->rendered.files[i].error.code != 0) {
-            finish(t, PLAN_REFUSED, t->rendered.files[i].error.text);
+            finish_failed(t, PLAN_REFUSED, &t->rendered.files[i].error);
             return;
         }
     }
@@ -502,7 +508,7 @@ static void render(struct plan_service *t)
         lookups_start(t->lookups);
     } else if (rc < 0) {
         t->is_concerned = t->is_concerned || t->env.sees_changes;
-        finish(t, rc == -EAGAIN ? PLAN_NOT_CHECKED : PLAN_REFUSED, t->error.text);
+        finish_failed(t, rc == -EAGAIN ? PLAN_NOT_CHECKED : PLAN_REFUSED, &t->error);
     } else if (t->is_concerned || t->env.has_new_list ||
         (t->question.wants_edits && t->s->group != NULL)) {
         compare(t);
@@ -676,7 +682,7 @@ static void judge_files(struct plan_service *t)
     } else if (!t->line.is_edit && !t->is_concerned) {
         finish_silently(t);
     } else if (t->job_rc < 0) {
-        finish(t, PLAN_REFUSED, t->error.text);
+        finish_failed(t, PLAN_REFUSED, &t->error);
     } else if (is_shrunk(t)) {
         _cleanup_free_ char *note = xasprintf(
             "%s, against shrink_max. If this is meant, set shrink_max = 100%% for "

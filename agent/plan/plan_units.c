@@ -113,6 +113,6 @@ void plan_units_describe(
     add_dependents(&p);
     add_to_line(&p, line, memory);
     for (size_t i = 0; i < p.warnings.n; i++) {
-        rendered_warn(r, p.warnings.items[i]);
+        rendered_warn(r, &(struct diagnostic){.cause = p.warnings.items[i]});
     }
 }

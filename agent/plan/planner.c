@@ -169,6 +169,7 @@ static void take_line(
     const bool has_output = !plan_result_agrees(line.result) || line.reason.output_path != NULL;
     _cleanup_mask_ struct mask mask = {.marks = bytes_str(r->question.marks)};
     _cleanup_strbuf_ struct strbuf known = {0}, masked = {0}, sealed = {0}, note = {0};
+    _cleanup_diagnostic_ struct diagnostic error = {};
     _cleanup_free_ char *key = NULL;
 
     if (diff.len > 0 && mask.marks.len > 0 && !v3_bool(r->proposal->reader, "private")) {
@@ -181,6 +182,9 @@ static void take_line(
     if (s->reports_output) {
         mask_apply(&mask, bytes_str(line.reason.cause), &note);
         line.reason.cause = strbuf_cstr(&note);
+        error = diagnostic_copy(&line.error);
+        mask_diagnostic(&mask, &error);
+        line.error = error;
     }
     if (diff.len > 0) {
         mask_unknown_lines(&mask, diff, &known);

@@ -331,6 +331,15 @@ static void add_fault(struct proposal *p, const char *name, enum plan_result res
             .service = name, .result = result, .reason.cause = text, .reload = reload});
 }
 
+static void refuse_definition(struct proposal *p, const struct service_fault *f)
+{
+    p->env.handler.on_fault(p->env.handler.data,
+        &(struct plan_line){.service = f->name,
+            .result = PLAN_REFUSED,
+            .reason.cause = f->text,
+            .error = f->parts});
+}
+
 static bool is_wanted(const struct proposal *p, const struct service *s, bool is_new)
 {
     return p->env.handler.is_wanted(p->env.handler.data, s, is_new);
@@ -427,7 +436,7 @@ static void load_site(struct proposal *p)
     }
     for (size_t i = 0; i < c.n_faults; i++) {
         if (is_new_fault(p->env.set, &c.faults[i])) {
-            add_fault(p, c.faults[i].name, PLAN_REFUSED, c.faults[i].text, NULL);
+            refuse_definition(p, &c.faults[i]);
         }
     }
     for (size_t i = 0; i < c.n; i++) {

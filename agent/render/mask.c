@@ -503,3 +503,16 @@ void mask_private_keys(
         strbuf_append_char(out, '\n');
     }
 }
+
+static char *mask_part(void *m, const char *text)
+{
+    struct strbuf masked = {};
+
+    mask_apply(m, bytes_str(text), &masked);
+    return strbuf_take_cstr(&masked);
+}
+
+void mask_diagnostic(struct mask *m, struct diagnostic *d)
+{
+    diagnostic_rewrite(d, mask_part, m);
+}

@@ -2,6 +2,7 @@
 #ifndef DECREE_AGENT_MASK_H
 #define DECREE_AGENT_MASK_H
 
+#include "diagnostic.h"
 #include "mirror.h"
 #include "recall.h"
 #include "service.h"
@@ -32,6 +33,8 @@ void mask_add_service(
     struct mask *m, const struct service *s, const struct mirror *values, struct recall *recall);
 /* Appends the text with SECRET_MASK in place of each secret. The number of lines stays. */
 void mask_apply(struct mask *m, struct bytes text, struct strbuf *out);
+/* The same for each text of the diagnostic, in place. */
+void mask_diagnostic(struct mask *m, struct diagnostic *d);
 /* For another program. It has the secrets as plain text. */
 void mask_pack(struct mask *m, struct strbuf *out);
 /* Adds a packed mask to m. Returns false if the text is no such mask. */

@@ -160,7 +160,7 @@ static int render_member(
     if (rc == 0 || !may_skip) {
         return rc;
     }
-    rendered_note_left_out(ret, m->name, f->error.text);
+    rendered_note_left_out(ret, m->name, f->error.parts);
     err_clear(&f->error);
     ret->lacks_own_key = false;
     if (!has_place) {
@@ -192,11 +192,14 @@ static int render_set(struct view *v, struct rendered *ret)
 
 /* ---- members that are left out ---- */
 
-void rendered_note_left_out(struct rendered *r, const char *member, const char *why)
+void rendered_note_left_out(struct rendered *r, const char *member, const struct diagnostic *why)
 {
     LIST_ADD(r->left_out, r->n_left_out) = xstrdup(member);
-    if (r->why_left_out == NULL) {
-        r->why_left_out = xasprintf("%.*s: %s", SERVICE_FILE_NAME_MAX, member, why);
+    if (r->why_left_out.cause == NULL) {
+        _cleanup_free_ char *name = xasprintf("%.*s", SERVICE_FILE_NAME_MAX, member);
+
+        r->why_left_out = diagnostic_copy(why);
+        diagnostic_add_context(&r->why_left_out, name);
     }
 }
 
@@ -215,23 +218,40 @@ static void mark_left_out(struct rendered *r)
     }
 }
 
-char *rendered_describe_left_out(const struct rendered *r)
+/* Returns "left out a, b", which the caller frees. */
+static char *name_left_out(const struct rendered *r)
 {
     enum { NAMES_BYTES_MAX = 400 };
     struct strbuf text = {0};
     size_t i = 0;
 
-    if (r->n_left_out == 0) {
-        return NULL;
-    }
     for (; i < r->n_left_out && text.len < NAMES_BYTES_MAX; i++) {
         if (i == 0 || strcmp(r->left_out[i - 1], r->left_out[i]) != 0) {
             strbuf_printf(&text, "%s%.*s", i == 0 ? "left out " : ", ", SERVICE_FILE_NAME_MAX,
                 r->left_out[i]);
         }
     }
-    strbuf_printf(&text, "%s (%s)", i < r->n_left_out ? " and more" : "", r->why_left_out);
+    strbuf_append_str(&text, i < r->n_left_out ? " and more" : "");
     return strbuf_take_cstr(&text);
+}
+
+char *rendered_describe_left_out(const struct rendered *r)
+{
+    if (r->n_left_out == 0) {
+        return NULL;
+    }
+    _cleanup_free_ char *names = name_left_out(r), *why = diagnostic_text(&r->why_left_out);
+
+    return xasprintf("%s (%s)", names, why);
+}
+
+struct diagnostic rendered_diagnose_left_out(const struct rendered *r)
+{
+    _cleanup_free_ char *names = name_left_out(r);
+    struct diagnostic d = diagnostic_copy(&r->why_left_out);
+
+    diagnostic_add_context(&d, names);
+    return d;
 }
 
 /* ---- conditions ---- */
@@ -487,13 +507,12 @@ int service_render_ungated(const struct service *s, struct render_source from, s
     return rc;
 }
 
-void rendered_warn(struct rendered *r, const char *text)
+void rendered_warn(struct rendered *r, const struct diagnostic *warning)
 {
     enum { WARNINGS_MAX = 10 };
 
-    if (r->n_warnings < WARNINGS_MAX &&
-        names_find((const char *const *)r->warnings, r->n_warnings, text) < 0) {
-        LIST_ADD(r->warnings, r->n_warnings) = xstrdup(text);
+    if (r->warnings.n < WARNINGS_MAX && !diagnostics_have(&r->warnings, warning)) {
+        (void)diagnostics_add_copy(&r->warnings, warning);
     }
 }
 
@@ -524,9 +543,9 @@ void rendered_deinit(struct rendered *r)
         rendered_file_deinit(&r->files[i]);
     }
     texts_free(r->left_out, r->n_left_out);
-    texts_free(r->warnings, r->n_warnings);
+    diagnostics_deinit(&r->warnings);
     free((void *)r->sets);
-    free(r->why_left_out);
+    diagnostic_deinit(&r->why_left_out);
     (void)argv_free(r->urls);
     free(r->files);
     *r = (struct rendered){0};

@@ -3,6 +3,7 @@
 #ifndef DECREE_AGENT_SERVICE_RENDER_H
 #define DECREE_AGENT_SERVICE_RENDER_H
 
+#include "diagnostic.h"
 #include "digest.h"
 #include "line_origins.h"
 #include "lookups.h"
@@ -51,14 +52,13 @@ struct rendered {
     size_t n;
     char **left_out; /* owned: members of sets */
     size_t n_left_out;
-    char *why_left_out; /* owned; of one member */
+    struct diagnostic why_left_out; /* of one member */
     struct digest_id stamp; /* empty unless the service has_stamp */
     /* If the service reads_time: equal for two renders that differ only by the time. Else 0. */
     uint64_t timeless;
     uint64_t values_digest; /* changes with each put of a value that the templates have found */
     bool has_long_value;    /* such a value has several lines */
-    char **warnings; /* owned: "NAME:LINE: text", the first few */
-    size_t n_warnings;
+    struct diagnostics warnings; /* the first few */
     bool is_off;          /* the condition of the service is false, so it has no files */
     bool is_undecided;    /* the render has failed at this condition */
     bool lacks_own_key;   /* it has failed for want of a key with the made-up name SITE_ANY_HOST */
@@ -87,11 +87,14 @@ int service_render(const struct service *s, struct render_source from, struct re
 /* The same without the gate of a signed service (signed_render.c). Never write these files. */
 int service_render_ungated(const struct service *s, struct render_source from, struct readset *reads,
     struct rendered *ret, struct err *reterr);
-void rendered_warn(struct rendered *r, const char *text);
+/* Keeps a copy, unless it repeats a warning, as in a loop. */
+void rendered_warn(struct rendered *r, const struct diagnostic *warning);
 bool rendered_equal(const struct rendered *a, const struct rendered *b);
-void rendered_note_left_out(struct rendered *r, const char *member, const char *why);
+void rendered_note_left_out(struct rendered *r, const char *member, const struct diagnostic *why);
 /* For the status; the caller's. NULL if no member is left out. */
 char *rendered_describe_left_out(const struct rendered *r);
+/* The same as a diagnostic, which the caller owns. A member must be left out. */
+struct diagnostic rendered_diagnose_left_out(const struct rendered *r);
 void rendered_file_deinit(struct rendered_file *f);
 void rendered_deinit(struct rendered *r);
 /* Whether a render with these reads may change with this key of the store. */

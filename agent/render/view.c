@@ -151,25 +151,9 @@ static void view_missing_key(void *data, struct bytes key)
     v->result->lacks_own_key = bytes_find(full, BYTES_LITERAL(SITE_ANY_HOST), 0) < full.len;
 }
 
-/* The place and the first words. A loop repeats them for each entry. */
-static struct bytes head_of(const char *warning)
+static void view_warn(void *data, const struct diagnostic *warning)
 {
-    const struct bytes text = bytes_str(warning), colon = BYTES_LITERAL(": ");
-
-    return bytes_make(
-        warning, bytes_find(text, colon, MIN(bytes_find(text, colon, 0) + 1, text.len)));
-}
-
-static void view_warn(void *data, const char *text)
-{
-    struct rendered *r = ((struct view *)data)->result;
-
-    for (size_t i = 0; i < r->n_warnings; i++) {
-        if (bytes_eq(head_of(r->warnings[i]), head_of(text))) {
-            return;
-        }
-    }
-    rendered_warn(r, text);
+    rendered_warn(((struct view *)data)->result, warning);
 }
 
 static bool view_is_made_up_host(struct bytes name)

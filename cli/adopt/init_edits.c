@@ -195,8 +195,10 @@ static int check_whole_site(struct init *x)
         site_check_sizes(s, &x->error) < 0) {
         return -EINVAL;
     }
-    if (s->faults.len > 0) {
-        return err_set(&x->error, -EINVAL, "%.*s", (int)s->faults.len - 1, strbuf_cstr(&s->faults));
+    if (s->faults.n > 0) {
+        _cleanup_free_ char *faults = diagnostics_text(&s->faults);
+
+        return err_set(&x->error, -EINVAL, "%s", faults);
     }
     return 0;
 }

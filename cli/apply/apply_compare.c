@@ -25,7 +25,7 @@ static int heed_stored_marks(struct apply *a, struct site *site)
 {
     int r;
 
-    if (site->without_keys.n == 0 || site->faults.len > 0) {
+    if (site->without_keys.n == 0 || site->faults.n > 0) {
         return 0;
     }
     r = read_first_round(a);
@@ -35,12 +35,20 @@ static int heed_stored_marks(struct apply *a, struct site *site)
     return a->store.marks.len > 0 ? site_infer_keys(site, a->store.marks, &a->error) : 0;
 }
 
+static void tell_all(struct apply *a, const struct site_sources *from, enum site_severity severity,
+    const struct diagnostics *list)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        apply_result_tell(&a->result, from, severity, &list->all[i]);
+    }
+}
+
 /* Prints the notes, warnings and errors of the site. They quote source lines, which may have a
  * secret that only the store marks, so this reads the store first. If the read fails, no line
  * with values is shown. */
 static void tell_findings(struct apply *a, const struct site *site)
 {
-    const bool has_any = site->faults.len + site->warnings.len + site->notes.len > 0;
+    const bool has_any = site->faults.n + site->warnings.n + site->notes.n > 0;
     struct site_sources from;
 
     if (has_any && site->files.n > 0 && !a->first_round.is_done) {
@@ -49,9 +57,9 @@ static void tell_findings(struct apply *a, const struct site *site)
         (void)snapshot_read_site(&a->store, a->cli->rpc, &a->first_round, &unused);
     }
     from = apply_sources(a, site);
-    apply_result_tell(&a->result, &from, SITE_NOTE, strbuf_bytes(&site->notes));
-    apply_result_tell(&a->result, &from, SITE_WARNING, strbuf_bytes(&site->warnings));
-    apply_result_tell(&a->result, &from, SITE_ERROR, strbuf_bytes(&site->faults));
+    tell_all(a, &from, SITE_NOTE, &site->notes);
+    tell_all(a, &from, SITE_WARNING, &site->warnings);
+    tell_all(a, &from, SITE_ERROR, &site->faults);
 }
 
 static int load_site(struct apply *a, struct site *site)
@@ -79,11 +87,13 @@ static int read_directory(struct apply *a, struct wanted *w)
         a->record.checkout = w->checkout;
     }
     if (r == -EINVAL) {
-        strbuf_printf(&w->site.faults, "%s\n", a->error.text);
+        (void)diagnostics_add_copy(&w->site.faults, a->error.parts);
     }
     tell_findings(a, &w->site);
-    if (r == 0 && w->site.faults.len > 0) {
-        r = err_set(&a->error, -EINVAL, "%sNothing is written.", strbuf_cstr(&w->site.faults));
+    if (r == 0 && w->site.faults.n > 0) {
+        _cleanup_free_ char *faults = diagnostics_text(&w->site.faults);
+
+        r = err_set(&a->error, -EINVAL, "%s\nNothing is written.", faults);
     }
     /* -o json and the log keep the whole text; the terminal has shown it already. */
     if (r == -EINVAL) {
@@ -234,9 +244,8 @@ static int read_groups(struct apply *a)
     }
     if (a->store.reach.unpinned.n > 0) {
         _cleanup_free_ char *names = texts_brief(a->store.reach.unpinned);
-        _cleanup_free_ char *text = xasprintf("new groups wait for sudo decree pin on: %s", names);
 
-        apply_warn(a, bytes_str(text));
+        apply_warn(a, "new groups wait for sudo decree pin on: %s", names);
     }
     return r;
 }
@@ -282,12 +291,17 @@ static int check_own_version(struct apply *a)
  * request. */
 static int check_freeze(struct apply *a)
 {
-    const int r = apply_heeds_freeze(a) ? site_freeze_judge(a->store.freeze, &a->error) : 0;
-
-    if (r == 0 || a->policy.writes) {
-        return r;
+    if (!apply_heeds_freeze(a)) {
+        return 0;
     }
-    apply_warn(a, bytes_make(a->error.text, strcspn(a->error.text, "\n")));
+    if (a->policy.writes) {
+        return site_freeze_judge(a->store.freeze, &a->error);
+    }
+    _cleanup_free_ char *freeze = site_freeze_describe(a->store.freeze);
+
+    if (freeze != nullptr) {
+        apply_warn(a, "%s", freeze);
+    }
     return 0;
 }
 

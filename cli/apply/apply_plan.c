@@ -208,23 +208,20 @@ int apply_plan(struct apply *a, struct strbuf *ret_diffs)
 static void show_sources(struct apply *a)
 {
     const struct site_sources from = apply_sources(a, &a->change.site);
-    json_auto_t *seen = json_object();
+    struct name_set *told = &a->answers.told_causes;
 
-    name_set_deinit(&a->answers.told_causes);
+    name_set_deinit(told);
     for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
-        for (size_t i = 0; i < h->answer.n_lines && json_object_size(seen) < SOURCES_MAX; i++) {
+        for (size_t i = 0; i < h->answer.n_lines && told->n < SOURCES_MAX; i++) {
             const struct plan_line *line = &h->answer.lines[i];
-            _cleanup_free_ char *cause = text_escaped(bytes_str(line->reason.cause));
-            json_auto_t *message = NULL;
+            const struct source_place at = line->error.at;
 
-            if (line->result != PLAN_REFUSED || field_flag(seen, cause)) {
+            if (line->result != PLAN_REFUSED || at.line == 0) {
                 continue;
             }
-            field_set_flag(seen, cause, true);
-            message = site_message_make(&from, cause);
-            if (field_count(message, "line") != 0) {
-                apply_result_tell(&a->result, &from, SITE_ERROR, bytes_str(line->reason.cause));
-                name_set_add(&a->answers.told_causes, line->reason.cause);
+            if (tree_find(&a->change.site.files, bytes_str(at.file)) != nullptr) {
+                apply_result_tell(&a->result, &from, SITE_ERROR, &line->error);
+                name_set_add(told, line->reason.cause);
             }
         }
     }
@@ -232,7 +229,7 @@ static void show_sources(struct apply *a)
 
 static void show(struct apply *a, const struct strbuf *diffs, bool is_agreed)
 {
-    _cleanup_strbuf_ struct strbuf warnings = {0};
+    _cleanup_diagnostics_ struct diagnostics warnings = {};
 
     json_decref(a->result.plan);
     a->result.plan = json_pack("{s:b, s:o*, s:o*}", "agreed", is_agreed, "hosts",
@@ -248,11 +245,9 @@ static void show(struct apply *a, const struct strbuf *diffs, bool is_agreed)
             &a->answers, is_agreed ? PLAN_TABLE_TROUBLES : PLAN_TABLE_MERGED, stdout);
     }
     plan_answers_warnings(&a->answers, &warnings);
-    for (struct bytes rest = bytes_str(strbuf_cstr(&warnings)); rest.len > 0;) {
-        const struct bytes line = bytes_cut(&rest, '\n');
-
-        if (!site_has_warning_at(&a->change.site, (const char *)line.data)) {
-            apply_warn(a, line);
+    for (size_t i = 0; i < warnings.n; i++) {
+        if (!diagnostics_have(&a->change.site.warnings, &warnings.all[i])) {
+            apply_warn_of(a, &warnings.all[i]);
         }
     }
     (void)fflush(stdout);
@@ -266,7 +261,7 @@ size_t apply_find_edits(struct apply *a)
 
     if (apply_plan(a, &diffs) != 0) {
         err_prefix(&a->error, "cannot ask the hosts for edited files");
-        apply_warn(a, bytes_str(a->error.text));
+        apply_warn_of(a, a->error.parts);
     }
     for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
         for (size_t i = 0; i < h->answer.n_lines; i++) {
@@ -306,12 +301,12 @@ static void show_failed_checks(struct apply *a)
 static void show_warnings_of_checks(struct apply *a)
 {
     json_auto_t *rows = failed_checks_list_warned(&a->answers);
-    _cleanup_strbuf_ struct strbuf warnings = {0};
+    _cleanup_diagnostics_ struct diagnostics warnings = {};
 
     if (json_array_size(rows) > 0) {
         failed_checks_fetch(a->cli->rpc, &a->store.fleet, rows);
         failed_checks_as_warnings(rows, &warnings);
-        apply_warn(a, strbuf_bytes(&warnings));
+        apply_warn_of_all(a, &warnings);
     }
 }
 

@@ -17,10 +17,10 @@ static void show_notices(struct apply *a, bool are_late)
     const struct changeset *c = &a->change;
 
     for (const struct notice *n = c->notices; n < c->notices + c->n_notices; n++) {
-        if (n->is_late == are_late && n->is_warning) {
-            apply_warn(a, bytes_str(n->text));
+        if (n->is_late == are_late && n->news == nullptr) {
+            apply_warn_of(a, &n->warning);
         } else if (n->is_late == are_late) {
-            apply_say(a, "%s", n->text);
+            apply_say(a, "%s", n->news);
         }
     }
 }
@@ -81,17 +81,15 @@ static void warn_of_hidden_parts(struct apply *a)
     for (const struct difference *d = all->all; d < all->all + all->n; d++) {
         if (d->is_hidden) {
             _cleanup_free_ char *name = text_escaped(d->k.key);
-            _cleanup_free_ char *text =
-                xasprintf("you would sign %s without seeing all of it. Read it %s", name,
-                    a->policy.reads_directory ? "in the directory" : "with decree site export");
 
-            apply_warn(a, bytes_str(text));
+            apply_warn(a, "you would sign %s without seeing all of it. Read it %s", name,
+                a->policy.reads_directory ? "in the directory" : "with decree site export");
         }
     }
     if (all->n_new_secrets > 0 && a->policy.goes_back) {
         apply_warn(a,
-            BYTES_LITERAL("you would sign secrets of a former signer without seeing them. To keep "
-                          "the current secrets, add --keep-secrets"));
+            "you would sign secrets of a former signer without seeing them. To keep "
+            "the current secrets, add --keep-secrets");
     }
 }
 
@@ -169,16 +167,15 @@ static void name_undecided(struct apply *a)
 static void advise(struct apply *a)
 {
     const struct changeset *c = &a->change;
-    _cleanup_strbuf_ struct strbuf renamed = {0}, conflicts = {0};
+    _cleanup_diagnostics_ struct diagnostics warnings = {};
 
     name_parts_without_hosts(a);
     name_undecided(a);
-    site_jobs_find_renamed(&a->store.last, &c->site, &renamed);
-    apply_warn(a, strbuf_bytes(&renamed));
+    site_jobs_find_renamed(&a->store.last, &c->site, &warnings);
     if (a->policy.reads_directory) {
-        group_conflicts_find(c, &conflicts);
-        apply_warn(a, strbuf_bytes(&conflicts));
+        group_conflicts_find(c, &warnings);
     }
+    apply_warn_of_all(a, &warnings);
     if (a->store.reach.has_gone_back) {
         apply_say(
             a, "The store has gone back, so this version replaces any newer site on the hosts.\n");
@@ -187,10 +184,9 @@ static void advise(struct apply *a)
     }
     if (c->signing.is_irreversible) {
         apply_warn(a,
-            BYTES_LITERAL(
-                "no present signer has signed an earlier version, so decree rollback cannot "
-                "undo these changes. It is safer to apply the change of " SITE_SIGNERS_FILE
-                " alone first"));
+            "no present signer has signed an earlier version, so decree rollback cannot "
+            "undo these changes. It is safer to apply the change of " SITE_SIGNERS_FILE
+            " alone first");
     }
 }
 

@@ -23,16 +23,14 @@ struct apply_result apply_result_make(bool is_json)
         .gaps = json_object(),
         .closed_gaps = json_object(),
         .undrained = json_object(),
-        .messages = json_array(),
-        .stops = json_array(),
-        .warnings = json_array()};
+        .stops = json_array()};
 }
 
 void apply_result_deinit(struct apply_result *r)
 {
     json_t *all[] = {r->files, r->values, r->rights, r->kept_services, r->given_up, r->untested,
-        r->warnings, r->plan, r->arrival, r->revert, r->waves, r->unproven, r->gaps, r->closed_gaps,
-        r->unverified, r->troubles, r->messages, r->setups, r->stops, r->undrained, r->restart};
+        r->plan, r->arrival, r->revert, r->waves, r->unproven, r->gaps, r->closed_gaps,
+        r->unverified, r->troubles, r->setups, r->stops, r->undrained, r->restart};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
@@ -40,6 +38,7 @@ void apply_result_deinit(struct apply_result *r)
     strbuf_deinit(&r->text);
     strbuf_deinit(&r->printed_rows);
     turn_rows_deinit(&r->turns);
+    site_messages_deinit(&r->messages);
     free(r->error);
 }
 
@@ -62,19 +61,12 @@ void apply_result_say(struct apply_result *r, const char *format, ...)
 }
 
 void apply_result_tell(struct apply_result *r, const struct site_sources *from,
-    enum site_severity severity, struct bytes lines)
+    enum site_severity severity, const struct diagnostic *d)
 {
-    while (lines.len > 0) {
-        _cleanup_free_ char *line = text_escaped(bytes_cut(&lines, '\n'));
-        json_auto_t *message = site_message_make(from, line);
-        const bool is_new = site_messages_add(r->messages, severity, message);
+    const struct site_message *added = site_messages_add(&r->messages, from, severity, d);
 
-        if (severity == SITE_WARNING) {
-            json_array_append_new(r->warnings, json_string(line));
-        }
-        if (is_new && (severity != SITE_NOTE || !r->is_json)) {
-            site_message_print(message, stderr);
-        }
+    if (added != nullptr && (severity != SITE_NOTE || !r->is_json)) {
+        site_message_print(added, stderr);
     }
 }
 
@@ -233,13 +225,14 @@ json_t *apply_result_json(const struct apply_result *r)
         "kept_services", r->kept_services, "given_up", r->given_up);
 
     json_object_update_new(json,
-        json_pack("{s:o, s:o, s:o, s:O, s:O, s:O*, s:O*, s:O*}", "canaries",
+        json_pack("{s:o, s:o, s:o, s:O, s:o, s:O*, s:O*, s:O*}", "canaries",
             turn_rows_json(&r->turns, CALL_CANARY), "followers",
             turn_rows_json(&r->turns, CALL_FOLLOWER), "witnesses",
             turn_rows_json(&r->turns, CALL_WITNESS), "untested", r->untested, "warnings",
-            r->warnings, "plan", r->plan, "arrival", r->arrival, "revert", r->revert));
+            site_messages_texts(&r->messages, SITE_WARNING), "plan", r->plan, "arrival", r->arrival,
+            "revert", r->revert));
     (void)json_object_set(json, "unproven", r->unproven);
-    (void)json_object_set(json, "messages", r->messages);
+    (void)json_object_set_new(json, "messages", site_messages_json(&r->messages));
     if (json_array_size(r->setups) > 0) {
         (void)json_object_set(json, "setups", r->setups);
     }

@@ -26,12 +26,12 @@ struct apply_result {
     const char *signer;       /* the signer of the written version, or NULL; borrowed */
 
     /* The remaining members serve only the output. */
-    json_t *files, *values, *rights, *kept_services, *given_up, *untested, *warnings; /* arrays */
+    json_t *files, *values, *rights, *kept_services, *given_up, *untested; /* arrays */
     /* The difference from the last version of a present signer, in rows as in `files` and `values`;
      * or NULL. */
     json_t *unverified;
-    json_t *stops;    /* an array with the causes of the apply's stop */
-    json_t *messages; /* an array of the messages of site_message.h */
+    json_t *stops; /* an array with the causes of the apply's stop */
+    struct site_messages messages;
     /* Like `untested`, for the gaps of a version that still counts as tested. A gap is a reason why
      * new files may not be in effect, such as a reload without a proof. */
     json_t *unproven;
@@ -48,10 +48,9 @@ void apply_result_deinit(struct apply_result *r);
 
 /* Prints the text collected so far, and then this text. With -o json, it drops both. */
 _printf_(2, 3) void apply_result_say(struct apply_result *r, const char *format, ...);
-/* Prints each line as a message of this severity, unless it was printed before, and keeps it for
- * the JSON. */
+/* Prints a message of this severity, unless it was printed before, and keeps it for the JSON. */
 void apply_result_tell(struct apply_result *r, const struct site_sources *from,
-    enum site_severity severity, struct bytes lines);
+    enum site_severity severity, const struct diagnostic *d);
 /* Prints a line "untested", and keeps it for the JSON. Both lists are arrays of names, and may
  * be empty. */
 void apply_result_add_untested(

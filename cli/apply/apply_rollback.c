@@ -182,6 +182,6 @@ int rollback_check_last_event(struct apply *a)
     if (a->options.has_consent) {
         return demand_number(a, event);
     }
-    apply_warn(a, bytes_str(event));
+    apply_warn(a, "%s", event);
     return 0;
 }

@@ -55,9 +55,8 @@ static void revoke_rights(struct apply *a, bool is_current)
         apply_explain_leftovers(a, &edits);
     } else if (a->store.is_on_etcd && grants_again(&edits)) {
         apply_warn(a,
-            BYTES_LITERAL(
-                "the groups have their wider permissions again, and the history of the store "
-                "has the secrets of this plan. A successful apply hides them"));
+            "the groups have their wider permissions again, and the history of the store "
+            "has the secrets of this plan. A successful apply hides them");
     }
 }
 

@@ -72,9 +72,9 @@ static void warn_of_lost_signers(struct apply *a, const char *key)
 
     if (a->store.reach.has_gone_back && stored.keys.n > 0 && pairs_get(stored, key) == NULL) {
         apply_warn(a,
-            BYTES_LITERAL("the restored store has lost the version that added your key. A host "
-                          "that has missed that version will be held; run there: decree pin. "
-                          "Also replace older tokens from token create --site"));
+            "the restored store has lost the version that added your key. A host "
+            "that has missed that version will be held; run there: decree pin. "
+            "Also replace older tokens from token create --site");
     }
 }
 

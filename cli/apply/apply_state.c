@@ -96,11 +96,28 @@ struct site_sources apply_sources(const struct apply *a, const struct site *site
         knows_marks ? a->store.marks : all};
 }
 
-void apply_warn(struct apply *a, struct bytes lines)
+void apply_warn_of(struct apply *a, const struct diagnostic *warning)
 {
     const struct site_sources from = apply_sources(a, &a->change.site);
 
-    apply_result_tell(&a->result, &from, SITE_WARNING, lines);
+    apply_result_tell(&a->result, &from, SITE_WARNING, warning);
+}
+
+void apply_warn_of_all(struct apply *a, const struct diagnostics *warnings)
+{
+    for (size_t i = 0; i < warnings->n; i++) {
+        apply_warn_of(a, &warnings->all[i]);
+    }
+}
+
+void apply_warn(struct apply *a, const char *format, ...)
+{
+    va_list ap;
+
+    va_start(ap, format);
+    _cleanup_diagnostic_ struct diagnostic warning = diagnostic_vmake(NOWHERE, format, ap);
+    va_end(ap);
+    apply_warn_of(a, &warning);
 }
 
 int apply_fetch(struct apply *a, struct needs *needs)

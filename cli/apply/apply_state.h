@@ -174,7 +174,10 @@ void apply_deinit(struct apply *a);
 /* Returns the sources from which a message about this site quotes a line without showing a
  * secret. */
 struct site_sources apply_sources(const struct apply *a, const struct site *site);
-void apply_warn(struct apply *a, struct bytes lines);
+void apply_warn_of(struct apply *a, const struct diagnostic *warning);
+void apply_warn_of_all(struct apply *a, const struct diagnostics *warnings);
+/* The same for a warning without a place. */
+_printf_(2, 3) void apply_warn(struct apply *a, const char *format, ...);
 /* Does the reads in `needs`, and adds the answers to the snapshot. */
 int apply_fetch(struct apply *a, struct needs *needs);
 /* Fills record.user, unless it is known. */

@@ -94,10 +94,18 @@ static void add_hazards(struct apply *a)
     }
 }
 
-static void add_skipped_time(void *change, const char *cause)
+static void add_skipped_times(struct apply *a)
 {
-    stops_add(change,
-        (struct stop){.kind = STOP_SKIPPED_TIME, .cause = cause, .remedy = SKIPPED_TIME_REMEDY});
+    _cleanup_diagnostics_ struct diagnostics found = {};
+
+    site_jobs_find_skipped(&a->store.last, &a->change.site, &found);
+    for (size_t i = 0; i < found.n; i++) {
+        const struct diagnostic *d = &found.all[i];
+
+        stops_add(&a->change,
+            (struct stop){
+                .kind = STOP_SKIPPED_TIME, .cause = d->cause, .remedy = d->remedy, .at = d->at});
+    }
 }
 
 /* ---- the further effects of a flag ---- */
@@ -182,9 +190,11 @@ static void append_kind(struct apply *a, enum stop_kind kind, struct strbuf *out
         if (remedy != NULL && strcmp(remedy, s->remedy) != 0) {
             append_remedy(remedy, out);
         }
+        _cleanup_free_ char *cause = stop_describe(s);
+
         remedy = s->remedy;
         strbuf_append_str(out, "  - ");
-        text_escape(out, bytes_str(s->cause));
+        text_escape(out, bytes_str(cause));
         strbuf_append_char(out, '\n');
     }
     if (n > CAUSES_SHOWN_MAX) {
@@ -198,15 +208,19 @@ static void append_kind(struct apply *a, enum stop_kind kind, struct strbuf *out
 
 static void name_stop(struct apply *a, const struct stop *s, enum stop_effect effect)
 {
-    _cleanup_free_ char *cause = text_escaped(bytes_str(s->cause));
     /* A rollback leaves out the remedy for a lost edit, since it is advice for an apply. */
-    _cleanup_free_ char *line = a->policy.reads_directory || s->kind != STOP_LOST_EDIT
-        ? xasprintf("%s. %s", cause, s->remedy)
-        : xstrdup(cause);
+    const bool has_remedy = a->policy.reads_directory || s->kind != STOP_LOST_EDIT;
 
     if (effect == EFFECT_NAMED) {
-        apply_warn(a, bytes_str(line));
+        apply_warn_of(a,
+            &(struct diagnostic){.at = s->at,
+                .cause = s->cause,
+                .remedy = has_remedy ? s->remedy : nullptr,
+                .has_remedy_sentence = true});
     } else if (effect != EFFECT_NONE) {
+        _cleanup_free_ char *text = stop_describe(s);
+        _cleanup_free_ char *cause = text_escaped(bytes_str(text));
+
         json_array_append_new(a->result.stops,
             json_pack("{s:s, s:s, s:s}", "kind", stop_kind_names[s->kind], "cause", cause, "remedy",
                 s->remedy));
@@ -236,7 +250,7 @@ enum stop_effect apply_tell_stops(struct apply *a)
     a->has_told_stops = true;
     add_hazards(a);
     if (a->policy.reads_directory && a->change.differs) {
-        site_jobs_find_skipped(&a->store.last, &a->change.site, add_skipped_time, &a->change);
+        add_skipped_times(a);
     }
     a->worst_stop = name_all(a);
     for (enum stop_kind kind = 0; kind < STOP_KINDS; kind++) {

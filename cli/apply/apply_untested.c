@@ -44,26 +44,29 @@ static const char *why_untested(
 static void name_services(struct apply *a)
 {
     json_auto_t *lists = json_object();
-    json_t *hosts;
-    const char *id;
+    json_t *hosts, *services;
+    const char *reason, *service;
 
     for (const struct plan_host *h = a->answers.hosts; h < a->answers.hosts + a->answers.n; h++) {
         for (size_t i = 0; i < h->answer.n_lines; i++) {
             const char *why = why_untested(a, h->name, &h->answer.lines[i]);
-            _cleanup_free_ char *both =
-                why != NULL ? xasprintf("%s\n%s", why, h->answer.lines[i].service) : NULL;
 
-            if (why != NULL) {
-                names_add(lists, both, h->name);
+            if (why == NULL) {
+                continue;
             }
+            if (json_object_get(lists, why) == NULL) {
+                (void)json_object_set_new(lists, why, json_object());
+            }
+            names_add(json_object_get(lists, why), h->answer.lines[i].service, h->name);
         }
     }
-    json_object_foreach(lists, id, hosts)
+    json_object_foreach(lists, reason, services)
     {
-        _cleanup_free_ char *why = xstrndup(id, strcspn(id, "\n"));
-
-        apply_result_add_untested(
-            &a->result, json_incref(hosts), json_pack("[o]", text_json(id + strlen(why) + 1)), why);
+        json_object_foreach(services, service, hosts)
+        {
+            apply_result_add_untested(
+                &a->result, json_incref(hosts), json_pack("[o]", text_json(service)), reason);
+        }
     }
 }
 

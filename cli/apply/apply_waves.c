@@ -94,7 +94,7 @@ static void warn_of_missing_label(struct apply *a, const char *label)
     text = xasprintf(SITE_CONF_FILE ": spread has no effect, since no host has the label %s; set "
                                     "labels in the hosts' decree.conf",
         label);
-    apply_warn(a, bytes_str(text));
+    apply_warn(a, "%s", text);
 }
 
 void apply_show_waves(struct apply *a)

@@ -14,7 +14,7 @@ struct search {
     /* The settings with a warning for this pair of groups; a list counts as one. */
     struct str_list named;
     size_t n_warnings;
-    struct strbuf *out;
+    struct diagnostics *out;
 };
 
 static bool is_in_both(const struct search *x, const struct membership *h)
@@ -73,10 +73,10 @@ static void compare_value(struct search *x, const struct tree_entry *e, const ch
     names = names_brief(hosts);
     str_list_put(&x->named, name);
     x->n_warnings++;
-    strbuf_printf(x->out,
-        "%s:%u: %s:%u has another value for %s, so the order of the groups decides on %s; decree "
-        "why %s shows the winner. Set it in only one group, or in hosts/NAME.yaml\n",
-        e->source, e->line, other->source, other->line, name, names, name);
+    (void)diagnostics_add(x->out, AT_LINE(e->source, e->line),
+        "%s:%u has another value for %s, so the order of the groups decides on %s; decree "
+        "why %s shows the winner. Set it in only one group, or in hosts/NAME.yaml",
+        other->source, other->line, name, names, name);
 }
 
 static void compare_groups(struct search *x)
@@ -94,10 +94,10 @@ static void compare_groups(struct search *x)
     x->named = (struct str_list){0};
 }
 
-void group_conflicts_find(const struct changeset *c, struct strbuf *ret_lines)
+void group_conflicts_find(const struct changeset *c, struct diagnostics *out)
 {
     _cleanup_str_list_ struct str_list groups = {0};
-    struct search x = {.c = c, .out = ret_lines};
+    struct search x = {.c = c, .out = out};
 
     for (const struct site_group *g = c->site.groups; g < c->site.groups + c->site.n_groups; g++) {
         _cleanup_free_ char *layer = xasprintf(SITE_GROUP_VALUES "%s", g->name);

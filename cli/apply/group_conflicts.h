@@ -6,8 +6,8 @@
 
 #include "changeset.h"
 
-/* Appends a line for each such key, up to 20. It names the files and the hosts, and never a
+/* Appends a warning for each such key, up to 20. It names the files and the hosts, and never a
  * value. */
-void group_conflicts_find(const struct changeset *c, struct strbuf *ret_lines);
+void group_conflicts_find(const struct changeset *c, struct diagnostics *out);
 
 #endif

@@ -35,6 +35,9 @@ void changeset_deinit(struct changeset *c)
     }
     needs_deinit(&c->needs);
     err_clear(&c->refusal);
+    for (size_t i = 0; i < c->n_notices; i++) {
+        diagnostic_deinit(&c->notices[i].warning);
+    }
     free(c->notices);
     free(c->stops);
     site_deinit(&c->site);

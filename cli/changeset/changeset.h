@@ -35,11 +35,11 @@ struct wanted {
     struct shaped secrets; /* the values of --secrets; owned */
 };
 
-/* A sentence for the user, in the arena. */
+/* A sentence for the user. */
 struct notice {
-    const char *text;
-    bool is_warning;
-    bool is_late; /* it is printed after the list of changes */
+    const char *news;          /* in the arena; nullptr for a warning */
+    struct diagnostic warning; /* owned */
+    bool is_late;              /* it is printed after the list of changes */
 };
 
 enum value_action {

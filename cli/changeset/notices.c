@@ -3,22 +3,23 @@
 
 #include "stages.h"
 
-static void add_notice(struct changeset *c, bool is_warning, char *text_consume)
-{
-    if (text_consume[0] != '\0') {
-        LIST_ADD(c->notices, c->n_notices) =
-            (struct notice){text_keep(&c->memory, text_consume), is_warning, c->is_compared};
-    }
-    free(text_consume);
-}
-
 void notice_news(struct changeset *c, const char *format, ...)
 {
     va_list ap;
 
     va_start(ap, format);
-    add_notice(c, false, xvasprintf(format, ap));
+    _cleanup_free_ char *text = xvasprintf(format, ap);
     va_end(ap);
+    if (text[0] != '\0') {
+        LIST_ADD(c->notices, c->n_notices) =
+            (struct notice){.news = text_keep(&c->memory, text), .is_late = c->is_compared};
+    }
+}
+
+static void add_warning(struct changeset *c, struct diagnostic warning_consume)
+{
+    LIST_ADD(c->notices, c->n_notices) =
+        (struct notice){.warning = warning_consume, .is_late = c->is_compared};
 }
 
 void notice_warning(struct changeset *c, const char *format, ...)
@@ -26,8 +27,15 @@ void notice_warning(struct changeset *c, const char *format, ...)
     va_list ap;
 
     va_start(ap, format);
-    add_notice(c, true, xvasprintf(format, ap));
+    add_warning(c, diagnostic_vmake(NOWHERE, format, ap));
     va_end(ap);
+}
+
+void notice_warnings(struct changeset *c, const struct diagnostics *warnings)
+{
+    for (size_t i = 0; i < warnings->n; i++) {
+        add_warning(c, diagnostic_copy(&warnings->all[i]));
+    }
 }
 
 struct value_change *note_value(struct changeset *c, enum value_action action, struct key_change k)

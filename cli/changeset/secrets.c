@@ -336,7 +336,7 @@ static void warn_of_restore(struct changeset *c)
 int secrets_decide(struct changeset *c)
 {
     _cleanup_shaped_ struct shaped all = {0};
-    _cleanup_strbuf_ struct strbuf warnings = {0};
+    _cleanup_diagnostics_ struct diagnostics warnings = {};
     int r;
 
     decide_fates(c, &all.values);
@@ -350,7 +350,7 @@ int secrets_decide(struct changeset *c)
     warn_of_restore(c);
     if (!c->policy.goes_back) {
         site_lint_secrets(&c->site, &c->secrets.supplied.values, &warnings);
-        notice_warning(c, "%s", strbuf_cstr(&warnings));
+        notice_warnings(c, &warnings);
         placeholders_find_hidden(c);
     }
     return 0;

@@ -16,6 +16,7 @@
 _printf_(2, 3) void notice_news(struct changeset *c, const char *format, ...);
 /* Adds a warning for the user. The text may have several lines; an empty text adds nothing. */
 _printf_(2, 3) void notice_warning(struct changeset *c, const char *format, ...);
+void notice_warnings(struct changeset *c, const struct diagnostics *warnings);
 
 #define refuse(c, ...) err_set(&(c)->refusal, CHANGESET_REFUSED, __VA_ARGS__)
 

@@ -11,7 +11,15 @@ void stops_add(struct changeset *c, struct stop s)
 {
     s.cause = text_keep(&c->memory, s.cause);
     s.remedy = text_keep(&c->memory, s.remedy);
+    if (s.at.file != nullptr) {
+        s.at.file = text_keep(&c->memory, s.at.file);
+    }
     LIST_ADD(c->stops, c->n_stops) = s;
+}
+
+char *stop_describe(const struct stop *s)
+{
+    return diagnostic_text(&(struct diagnostic){.at = s->at, .cause = s->cause});
 }
 
 void stops_add_hazard(struct changeset *c, const struct hazard *h, const char *hosts)
@@ -25,8 +33,9 @@ void stops_add_hazard(struct changeset *c, const struct hazard *h, const char *h
      * leak counts as a fault of the live version then, and only gives a warning. */
     const bool is_stored = !c->differs && h->kind != HAZARD_LOST_EDIT;
 
-    stops_add(
-        c, (struct stop){kinds[h->kind], cause, hazard_remedy(h->kind), h->is_old || is_stored});
+    stops_add(c,
+        (struct stop){
+            kinds[h->kind], cause, hazard_remedy(h->kind), h->is_old || is_stored, NOWHERE});
 }
 
 const char *stop_question(enum stop_kind kind)

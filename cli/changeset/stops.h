@@ -7,6 +7,7 @@
 #ifndef DECREE_CLI_STOPS_H
 #define DECREE_CLI_STOPS_H
 
+#include "diagnostic.h"
 #include "hazard.h"
 
 struct changeset;
@@ -30,10 +31,14 @@ extern const char *const stop_kind_names[STOP_KINDS];
 /* Both texts are single lines without a full stop, and may have any bytes of the user. */
 struct stop {
     enum stop_kind kind;
-    const char *cause;  /* the fault, and its place */
+    const char *cause;  /* the fault */
     const char *remedy; /* the harmless way first, and then the way to go on */
     bool is_old; /* the live version has this fault too, and the new version keeps it as is */
+    struct source_place at; /* if the fault lies in a single line of the site */
 };
+
+/* Returns the cause with its place, which the caller frees. */
+char *stop_describe(const struct stop *s);
 
 enum stop_effect {
     EFFECT_NONE,  /* the user has allowed it with a flag */

@@ -5,11 +5,12 @@
 
 static int check_faults(struct changeset *c, const char *remedy)
 {
-    if (c->site.faults.len == 0) {
+    if (c->site.faults.n == 0) {
         return 0;
     }
-    return err_set(
-        &c->refusal, -EINVAL, "%sNothing is written%s.", strbuf_cstr(&c->site.faults), remedy);
+    _cleanup_free_ char *faults = diagnostics_text(&c->site.faults);
+
+    return err_set(&c->refusal, -EINVAL, "%s\nNothing is written%s.", faults, remedy);
 }
 
 /* ---- an apply ---- */
@@ -64,12 +65,12 @@ static void add_stop(struct changeset *c, const char *service)
             "If it shall stay, get it back with git pull or decree site export DIR. To remove it "
             "with "
             "its files, add --prune",
-            is_old});
+            is_old, NOWHERE});
 }
 
 int target_keep_services(struct changeset *c)
 {
-    _cleanup_strbuf_ struct strbuf warnings = {0};
+    _cleanup_diagnostics_ struct diagnostics warnings = {};
     json_auto_t *kept = json_array();
     int r;
 
@@ -93,7 +94,7 @@ int target_keep_services(struct changeset *c)
     if (r == 0 && c->kept_services.n > 0) {
         r = site_narrow_keys(&c->site, c->store->marks, &c->refusal);
     }
-    notice_warning(c, "%s", strbuf_cstr(&warnings));
+    notice_warnings(c, &warnings);
     if (r != 0) {
         return r;
     }

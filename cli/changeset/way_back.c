@@ -272,11 +272,10 @@ static int merge(struct changeset *c)
     if (site_undo(h, c->store->marks, &c->site, &c->refusal) != 0) {
         return way_back_refuse_merge(c);
     }
-    if (c->site.faults.len > 0) {
-        struct bytes faults = strbuf_bytes(&c->site.faults);
-        const struct bytes first = bytes_cut(&faults, '\n');
+    if (c->site.faults.n > 0) {
+        _cleanup_free_ char *first = diagnostic_text(&c->site.faults.all[0]);
 
-        (void)refuse(c, "a later version builds on it (%.*s)", (int)first.len, first.data);
+        (void)refuse(c, "a later version builds on it (%s)", first);
         return way_back_refuse_merge(c);
     }
     tree_undo(&h.before->secrets.values, &h.after->secrets.values, &h.now->secrets.values,

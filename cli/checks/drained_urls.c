@@ -95,15 +95,18 @@ static bool asks(const char *word, const struct health_url *health)
     return is_same;
 }
 
-static void check_verify(
-    const struct service *s, const struct health_url *health, const char *dest, struct strbuf *out)
+static void check_verify(const struct service *s, const struct health_url *health, const char *dest,
+    struct diagnostics *out)
 {
     for (char **word = s->verify.argv; word != NULL && *word != NULL; word++) {
         if (strchr(*word, '/') != NULL && asks(*word, health)) {
-            strbuf_printf(out,
-                "%s/conf.d/%s.conf: verify asks %s, which %s makes fail during a drain, and "
-                "verify runs at just this time. Give verify a page that visitors get\n",
-                s->group, s->name, *word, dest);
+            _cleanup_free_ char *conf = service_site_path(s);
+            struct diagnostic *d = diagnostics_add(out, AT_FILE(conf),
+                "verify asks %s, which %s makes fail during a drain, and verify runs at just this "
+                "time",
+                *word, dest);
+
+            diagnostic_set_remedy_sentence(d, "Give verify a page that visitors get");
         }
     }
 }
@@ -118,7 +121,8 @@ static bool has_host_drain(const struct services_config *c)
     return false;
 }
 
-void drained_urls_find(const struct site_group *g, const struct rendered *r, struct strbuf *out)
+void drained_urls_find(
+    const struct site_group *g, const struct rendered *r, struct diagnostics *out)
 {
     for (size_t k = 0; k < r->n && has_host_drain(g->config); k++) {
         _cleanup_(health_url_deinit) struct health_url health =

@@ -7,6 +7,7 @@
 #include "site.h"
 
 /* r has files of a service of this group. Appends a line for each mistake. */
-void drained_urls_find(const struct site_group *g, const struct rendered *r, struct strbuf *out);
+void drained_urls_find(
+    const struct site_group *g, const struct rendered *r, struct diagnostics *out);
 
 #endif

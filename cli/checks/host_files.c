@@ -13,12 +13,16 @@ static void render_service(struct host_files *h, struct offline *site, size_t po
     _cleanup_err_ struct err e = {0};
     bool is_guess;
     const int rc = offline_render(site, s, r, &is_guess, &e);
-    _cleanup_free_ char *error = rc < 0 ? TAKE_PTR(e.text) : rendered_describe_left_out(r);
 
-    if (error != NULL) {
+    if (rc < 0 || r->n_left_out > 0) {
+        _cleanup_diagnostic_ struct diagnostic error =
+            rc < 0 ? diagnostic_copy(e.parts) : rendered_diagnose_left_out(r);
+
         tree_add(&h->failed,
-            (struct tree_entry){
-                .key = bytes_str(s->name), .value = bytes_str(error), .is_skipped = is_guess});
+            (struct tree_entry){.key = bytes_str(s->name),
+                .revision = (int64_t)h->errors.n,
+                .is_skipped = is_guess});
+        (void)diagnostics_add_copy(&h->errors, &error);
     }
     for (size_t i = 0; i < r->n; i++) {
         tree_add(&h->dests,
@@ -49,6 +53,7 @@ void host_files_deinit(struct host_files *h)
     services_config_deinit(&h->config);
     tree_deinit(&h->dests);
     tree_deinit(&h->failed);
+    diagnostics_deinit(&h->errors);
 }
 
 struct host_file host_files_find(const struct host_files *h, struct bytes dest)

@@ -10,9 +10,10 @@ struct host_files {
     struct services_config config;
     struct rendered *services; /* by the positions in `config` */
     struct tree dests;         /* for host_files_find */
-    /* The services that do not render, or leave files out. A value is the error. is_skipped: the
-     * error may come from something that only a cluster knows. */
+    /* The services that do not render, or leave files out. `revision` is the position in `errors`.
+     * is_skipped: the error may come from something that only a cluster knows. */
     struct tree failed;
+    struct diagnostics errors;
 };
 
 /* Both members are NULL if the host does not manage the dest. */

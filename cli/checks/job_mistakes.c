@@ -114,7 +114,7 @@ static int check_command(
     return check_first_word(job->argv[0], reterr);
 }
 
-bool site_jobs_find_mistakes(const struct rendered *r, struct strbuf *ret)
+bool site_jobs_find_mistakes(const struct rendered *r, struct diagnostics *out)
 {
     bool is_complete = true;
 
@@ -131,17 +131,19 @@ bool site_jobs_find_mistakes(const struct rendered *r, struct strbuf *ret)
             ? UNTESTED
             : check_calendar(strbuf_bytes(&r->files[i].contents), &e);
         if (rc < 0) {
-            strbuf_printf(ret, "%s:%d: on = %s: %s\n", f->src, f->job->on_line, f->job->on, e.text);
+            err_prefix(&e, "on = %s", f->job->on);
+            diagnostic_relocate(
+                diagnostics_add_copy(out, e.parts), AT_LINE(f->src, f->job->on_line));
         }
         is_complete = is_complete && rc != UNTESTED;
         if (check_command(r, f->job, &e) < 0) {
-            strbuf_printf(ret, "%s:%d: %s\n", f->src, f->job->run_line, e.text);
+            diagnostic_relocate(
+                diagnostics_add_copy(out, e.parts), AT_LINE(f->src, f->job->run_line));
         }
         if (f->job->user != NULL && strpbrk(f->job->user, ":/{") != NULL) {
-            strbuf_printf(ret,
-                "%s:%d: user takes the name or the number of a single user; the command gets the "
-                "groups of this user\n",
-                f->src, f->line);
+            (void)diagnostics_add(out, AT_LINE(f->src, f->line),
+                "user takes the name or the number of a single user; the command gets the "
+                "groups of this user");
         }
     }
     return is_complete;

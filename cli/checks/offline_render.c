@@ -257,7 +257,7 @@ static bool find_certain_failure(struct renders *a, struct rendered *all, struct
         const int rc = render(a, f, &r, &e);
 
         if (rc < 0 && !is_excused(a, rc)) {
-            (void)err_set(reterr, rc, "%s", e.text);
+            (void)err_copy(reterr, &e);
             all->lacks_own_key = r.lacks_own_key;
             return true;
         }
@@ -271,32 +271,19 @@ static bool keep_certain_warnings(struct renders *a, struct rendered *all)
 {
     bool has_left_out = false;
 
-    while (all->n_warnings > 0) {
-        free(all->warnings[--all->n_warnings]);
-    }
+    diagnostics_deinit(&all->warnings);
     for (struct service_file *f = a->s->files; f < a->s->files + a->s->n_files; f++) {
         _cleanup_(rendered_deinit) struct rendered r = {0};
 
         if (!reads_values(f) || render(a, f, &r, NULL) != 0 || a->lacks_secret) {
             continue;
         }
-        for (size_t i = 0; i < r.n_warnings; i++) {
-            rendered_warn(all, r.warnings[i]);
+        for (size_t i = 0; i < r.warnings.n; i++) {
+            rendered_warn(all, &r.warnings.all[i]);
         }
         has_left_out = has_left_out || r.n_left_out > 0;
     }
     return has_left_out;
-}
-
-static void mask_text(struct mask *mask, char **text)
-{
-    struct strbuf masked = {0};
-
-    if (*text != NULL) {
-        mask_apply(mask, bytes_str(*text), &masked);
-        free(*text);
-        *text = strbuf_take_cstr(&masked);
-    }
 }
 
 /* A template may build the name of a key from a secret. */
@@ -306,10 +293,15 @@ static void mask_messages(const struct renders *a, struct rendered *r, struct er
         .marks = strbuf_bytes(&a->o->site.marks), .ignores_minimums = true};
 
     mask_add_service(&mask, a->s, a->source.m, NULL);
-    mask_text(&mask, &error->text);
-    mask_text(&mask, &r->why_left_out);
-    for (size_t i = 0; i < r->n_warnings; i++) {
-        mask_text(&mask, &r->warnings[i]);
+    if (error->code != 0) {
+        struct diagnostic masked = diagnostic_copy(error->parts);
+
+        mask_diagnostic(&mask, &masked);
+        (void)err_take(error, error->code, masked);
+    }
+    mask_diagnostic(&mask, &r->why_left_out);
+    for (size_t i = 0; i < r->warnings.n; i++) {
+        mask_diagnostic(&mask, &r->warnings.all[i]);
     }
 }
 
@@ -338,7 +330,7 @@ int offline_render(struct offline *o, struct service *s, struct rendered *ret, b
     if (rc < 0) {
         *ret_is_guess = is_excused(&a, rc) && !find_certain_failure(&a, ret, reterr);
         mask_messages(&a, ret, reterr);
-    } else if (ret->n_warnings > 0 || ret->n_left_out > 0) {
+    } else if (ret->warnings.n > 0 || ret->n_left_out > 0) {
         *ret_is_guess = a.lacks_secret && !keep_certain_warnings(&a, ret);
         mask_messages(&a, ret, reterr);
     }

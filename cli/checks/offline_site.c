@@ -106,9 +106,9 @@ static void make_keys(struct offline *o, const struct site_input *input, bool ha
 
 static void add_placeholder(void *faults, const struct tree_entry *value, const char *secret)
 {
-    _cleanup_free_ char *cause = site_describe_placeholder(value, secret);
+    _cleanup_diagnostic_ struct diagnostic d = site_describe_placeholder(value, secret);
 
-    strbuf_printf(faults, "%s. " SITE_PLACEHOLDER_REMEDY "\n", cause);
+    (void)diagnostics_add_copy(faults, &d);
 }
 
 int offline_read(

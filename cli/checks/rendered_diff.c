@@ -3,10 +3,10 @@
  * Hosts share a difference if the same lines change in the same section. The lines around them may
  * name the host, so they do not count, and come from the first host. A diff is made first, and
  * masked afterwards: so the line of a changed secret shows. */
+#include "diagnostic_map.h"
 #include "escape.h"
 #include "host_files.h"
 #include "made_up_catalog.h"
-#include "name_map.h"
 #include "replace.h"
 #include "scope.h"
 #include "service_diff.h"
@@ -15,9 +15,9 @@
 struct comparison {
     struct offline older, newer;
     struct strbuf marks;
-    json_t *diffs;                      /* borrowed */
-    json_t *distinct;                   /* the same rows, by what makes them distinct */
-    struct name_map mistakes, warnings; /* the hosts of each message */
+    json_t *diffs;    /* borrowed */
+    json_t *distinct; /* the same rows, by what makes them distinct */
+    struct diagnostic_map mistakes, warnings;
     size_t n_files;
 
     /* Of the current host. */
@@ -34,13 +34,12 @@ static const char *name_of(const struct comparison *c)
 
 /* ---- failures ---- */
 
-static void add_message(
-    const struct comparison *c, struct name_map *messages, const char *context, const char *text)
+static void add_warning(struct comparison *c, const char *context, const struct diagnostic *error)
 {
-    _cleanup_free_ char *whole = xasprintf("%s%s", context, text),
-                        *line = text_escaped(bytes_str(whole));
+    _cleanup_diagnostic_ struct diagnostic warning = diagnostic_copy(error);
 
-    name_map_add(messages, line, name_of(c));
+    diagnostic_add_context(&warning, context);
+    diagnostic_map_add(&c->warnings, &warning, name_of(c));
 }
 
 /* A group alone may lack the values that each of its hosts has in a file of its own. */
@@ -55,20 +54,19 @@ static void report_failures(struct comparison *c)
     const struct tree *before = &c->before.failed, *after = &c->after.failed;
 
     for (size_t i = 0; i < before->n; i++) {
-        add_message(
-            c, &c->warnings, "in the old site: ", (const char *)before->entries[i].value.data);
+        add_warning(c, "in the old site", &c->before.errors.all[before->entries[i].revision]);
     }
     for (size_t i = 0; i < after->n; i++) {
-        const char *text = (const char *)after->entries[i].value.data;
+        const struct diagnostic *error = &c->after.errors.all[after->entries[i].revision];
 
         if (after->entries[i].is_skipped || may_lack_values(&c->newer)) {
-            add_message(c, &c->warnings, "not compared: ", text);
+            add_warning(c, "not compared", error);
         } else {
-            add_message(c, &c->mistakes, "", text);
+            diagnostic_map_add(&c->mistakes, error, name_of(c));
         }
     }
     for (size_t i = 0; i < c->after.config.n_faults; i++) {
-        add_message(c, &c->mistakes, "", c->after.config.faults[i].text);
+        diagnostic_map_add(&c->mistakes, &c->after.config.faults[i].parts, name_of(c));
     }
 }
 
@@ -265,7 +263,7 @@ static void name_unplaced_files(
         const struct tree_entry *e = &site->files.entries[i],
                                 *same = tree_find(&other->files, e->key);
         const char *path = (const char *)e->key.data;
-        _cleanup_free_ char *top = xstrndup(path, strcspn(path, "/")), *line = NULL;
+        _cleanup_free_ char *top = xstrndup(path, strcspn(path, "/"));
         _cleanup_free_ char *hidden = site_shared_path(path);
         const struct site_group *g = site_find_group(site, top);
 
@@ -274,8 +272,8 @@ static void name_unplaced_files(
         }
         if (g != NULL ? g->config->n == 0 || hidden != NULL
                       : strcmp(top, SITE_HOSTS_DIRECTORY) == 0) {
-            line = xasprintf("%s has changed; to see its effect, add --hosts", path);
-            findings_add(f->warnings, bytes_str(line));
+            (void)diagnostics_add(
+                &f->warnings, NOWHERE, "%s has changed; to see its effect, add --hosts", path);
         }
     }
 }
@@ -315,16 +313,6 @@ static void note_new_permissions(struct comparison *c, const struct site_group *
     }
 }
 
-static void add_findings(json_t *to, const struct name_map *messages)
-{
-    for (size_t i = 0; i < messages->keys.n; i++) {
-        _cleanup_free_ char *names = names_shorten(messages->lists[i].items, messages->lists[i].n);
-        _cleanup_free_ char *line = xasprintf("%s (%s)", messages->keys.items[i], names);
-
-        (void)json_object_set_new(to, line, json_true());
-    }
-}
-
 /* Otherwise only stand-ins reach the files, and the renders for the masks are needless. */
 static bool has_secrets(const struct offline *o, struct bytes marks)
 {
@@ -356,8 +344,8 @@ static void compare_all(struct comparison *c, const json_t *hosts, struct findin
     for (size_t i = 0; i < c->newer.site.n_groups; i++) {
         note_new_permissions(c, &c->newer.site.groups[i]);
     }
-    add_findings(f->mistakes, &c->mistakes);
-    add_findings(f->warnings, &c->warnings);
+    diagnostic_map_list(&c->mistakes, "", &f->mistakes);
+    diagnostic_map_list(&c->warnings, "", &f->warnings);
     f->n_files = c->n_files;
 }
 
@@ -369,17 +357,17 @@ struct findings site_diff_rendered(
         .newer.hides_time = true,
         .diffs = ret_diffs,
         .distinct = distinct};
-    struct findings f = {.mistakes = json_object(), .warnings = json_object()};
+    struct findings f = {};
     const struct site_input older_input = {older, input->secrets, input->hosts, input->cluster};
     _cleanup_err_ struct err e = {0};
 
     if (offline_read(&c.newer, input, true, &e) < 0) {
-        findings_add(f.mistakes, bytes_str(e.text));
+        (void)diagnostics_add_copy(&f.mistakes, e.parts);
     } else if (offline_read_older(&c.older, &older_input, &c.newer, &e) < 0) {
         err_prefix(&e, "in the old site");
-        findings_add(f.mistakes, bytes_str(e.text));
-    } else if (c.newer.site.faults.len > 0) {
-        findings_add(f.mistakes, strbuf_bytes(&c.newer.site.faults));
+        (void)diagnostics_add_copy(&f.mistakes, e.parts);
+    } else if (c.newer.site.faults.n > 0) {
+        diagnostics_add_all(&f.mistakes, &c.newer.site.faults);
     } else {
         made_up_catalog_add(&c.older, input->hosts);
         made_up_catalog_add(&c.newer, input->hosts);
@@ -391,7 +379,7 @@ struct findings site_diff_rendered(
     offline_deinit(&c.older);
     offline_deinit(&c.newer);
     strbuf_deinit(&c.marks);
-    name_map_deinit(&c.mistakes);
-    name_map_deinit(&c.warnings);
+    diagnostic_map_deinit(&c.mistakes);
+    diagnostic_map_deinit(&c.warnings);
     return f;
 }

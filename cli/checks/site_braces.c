@@ -49,22 +49,19 @@ static bool keeps_braces(struct ini *ini)
     return has_template(text);
 }
 
-/* Returns whether a fault begins with this place. */
-static bool drop_fault(struct site *s, const char *place)
+/* Returns whether this line had a fault. */
+static bool drop_faults(struct site *s, struct source_place at)
 {
-    struct strbuf kept = {0};
-    const size_t len = s->faults.len;
+    const size_t n_before = s->faults.n;
 
-    for (struct bytes rest = strbuf_bytes(&s->faults); rest.len > 0;) {
-        const struct bytes line = bytes_cut(&rest, '\n');
+    for (size_t i = n_before; i > 0; i--) {
+        const struct source_place other = s->faults.all[i - 1].at;
 
-        if (!bytes_starts_with(line, bytes_str(place))) {
-            strbuf_printf(&kept, "%.*s\n", (int)line.len, (const char *)line.data);
+        if (other.line == at.line && strcmp(other.file, at.file) == 0) {
+            diagnostics_drop(&s->faults, i - 1);
         }
     }
-    strbuf_deinit(&s->faults);
-    s->faults = kept;
-    return kept.len < len;
+    return s->faults.n < n_before;
 }
 
 /* Other braces may be meant for the program, as in a pattern of sed. */
@@ -85,19 +82,16 @@ static void check_file(struct site *s, const struct tree_entry *file)
         return;
     }
     for (int item; (item = ini_next(&ini, NULL)) != INI_END;) {
-        _cleanup_free_ char *place = NULL;
-        struct strbuf *advice;
-
         if (item != INI_PAIR || !keeps_braces(&ini)) {
             continue;
         }
-        place = xasprintf("%s:%d: ", path, ini.line);
-        advice = is_surely_wrong(&ini) ? &s->warnings : &s->notes;
-        strbuf_printf(drop_fault(s, place) ? &s->faults : advice,
-            "%s%s is not a template, so {{…}} stays text; write the text itself, or render the "
-            "value "
-            "into a file\n",
-            place, ini.name);
+        const struct source_place at = AT_LINE(path, ini.line);
+        struct diagnostics *advice = is_surely_wrong(&ini) ? &s->warnings : &s->notes;
+
+        (void)diagnostics_add(drop_faults(s, at) ? &s->faults : advice, at,
+            "%s is not a template, so {{…}} stays text; write the text itself, or render the value "
+            "into a file",
+            ini.name);
     }
 }
 

@@ -15,67 +15,54 @@
 #include "progress.h"
 #include "scope.h"
 #include "site_jobs.h"
-#include "site_message.h"
 #include "site_undecided.h"
 #include "v3.h"
 
 void findings_deinit(struct findings *f)
 {
-    json_decref(f->mistakes);
-    json_decref(f->warnings);
-    json_decref(f->notes);
+    diagnostics_deinit(&f->mistakes);
+    diagnostics_deinit(&f->warnings);
+    diagnostics_deinit(&f->notes);
+    site_messages_deinit(&f->messages);
     json_decref(f->unknown);
     json_decref(f->contents);
 }
 
-void findings_add(json_t *to, struct bytes text)
-{
-    while (text.len > 0) {
-        _cleanup_free_ char *line = text_escaped(bytes_cut(&text, '\n'));
-
-        (void)json_object_set_new(to, line, json_pack("{s:s}", "text", line));
-    }
-}
-
-static void locate(json_t *lines, const struct site *s, const char *directory)
-{
-    const struct site_sources from = {s, directory, .marks = {0}};
-
-    for (void *at = json_object_iter(lines); at != NULL; at = json_object_iter_next(lines, at)) {
-        (void)json_object_iter_set_new(
-            lines, at, site_message_make(&from, json_object_iter_key(at)));
-    }
-}
-
 void findings_locate(struct findings *f, const struct site *s, const char *directory)
 {
-    locate(f->mistakes, s, directory);
-    locate(f->warnings, s, directory);
-    locate(f->notes, s, directory);
+    const struct site_sources from = {s, directory, .marks = {0}};
+    const struct diagnostics *const lists[SITE_SEVERITIES] = {
+        [SITE_ERROR] = &f->mistakes, [SITE_WARNING] = &f->warnings, [SITE_NOTE] = &f->notes};
+
+    for (enum site_severity severity = 0; severity < SITE_SEVERITIES; severity++) {
+        for (size_t i = 0; i < lists[severity]->n; i++) {
+            (void)site_messages_add(&f->messages, &from, severity, &lists[severity]->all[i]);
+        }
+    }
 }
 
 /* After a misspelt path, the right value seems unused. */
 static void drop_typos(const struct site *s, struct findings *f)
 {
-    for (struct bytes rest = strbuf_bytes(&s->typos); rest.len > 0;) {
-        _cleanup_free_ char *line = text_escaped(bytes_cut(&rest, '\n'));
-
-        (void)json_object_del(f->warnings, line);
+    for (size_t i = f->warnings.n; i > 0; i--) {
+        if (diagnostics_have(&s->typos, &f->warnings.all[i - 1])) {
+            diagnostics_drop(&f->warnings, i - 1);
+        }
     }
 }
 
 static void add_render_warnings(
     const struct offline *o, const struct rendered *r, bool is_guess, struct findings *f)
 {
-    _cleanup_free_ char *left_out = rendered_describe_left_out(r);
-
-    for (size_t i = 0; i < r->n_warnings; i++) {
-        if (!site_has_warning_at(&o->site, r->warnings[i])) {
-            findings_add(f->warnings, bytes_str(r->warnings[i]));
+    for (size_t i = 0; i < r->warnings.n; i++) {
+        if (!diagnostics_have(&o->site.warnings, &r->warnings.all[i])) {
+            (void)diagnostics_add_copy(&f->warnings, &r->warnings.all[i]);
         }
     }
-    if (left_out != NULL && !is_guess) {
-        findings_add(f->mistakes, bytes_str(left_out));
+    if (r->n_left_out > 0 && !is_guess) {
+        _cleanup_diagnostic_ struct diagnostic left_out = rendered_diagnose_left_out(r);
+
+        (void)diagnostics_add_copy(&f->mistakes, &left_out);
     }
 }
 
@@ -83,19 +70,18 @@ static struct findings read_site(
     struct offline *o, const struct site_input *input, bool has_any_host)
 {
     _cleanup_err_ struct err e = {0};
-    struct findings f = {
-        .mistakes = json_object(), .warnings = json_object(), .notes = json_object()};
+    struct findings f = {};
 
     if (offline_read(o, input, has_any_host, &e) < 0) {
-        findings_add(f.mistakes, bytes_str(e.text));
+        (void)diagnostics_add_copy(&f.mistakes, e.parts);
         f.is_incomplete = true;
     } else {
         site_note_undecided(&o->site, &o->site.notes);
     }
     f.unknown = json_incref(o->unknown);
-    findings_add(f.mistakes, strbuf_bytes(&o->site.faults));
-    findings_add(f.warnings, strbuf_bytes(&o->site.warnings));
-    findings_add(f.notes, strbuf_bytes(&o->site.notes));
+    diagnostics_add_all(&f.mistakes, &o->site.faults);
+    diagnostics_add_all(&f.warnings, &o->site.warnings);
+    diagnostics_add_all(&f.notes, &o->site.notes);
     return f;
 }
 
@@ -104,12 +90,9 @@ static struct findings read_site(
 static void check_jobs(
     struct offline *o, const struct service *s, const struct rendered *r, struct findings *f)
 {
-    _cleanup_strbuf_ struct strbuf mistakes = {0};
-
-    if (!site_jobs_find_mistakes(r, &mistakes)) {
+    if (!site_jobs_find_mistakes(r, &f->mistakes)) {
         offline_note(o, s, "whether systemd accepts the calendar of each job");
     }
-    findings_add(f->mistakes, strbuf_bytes(&mistakes));
 }
 
 /* Only a host knows the mode of an existing file. A new file with a secret is private, but a
@@ -119,25 +102,17 @@ static void check_exposures(const struct service *s, const struct rendered *r, s
     for (const struct rendered_file *x = r->files; x < r->files + r->n; x++) {
         const struct hazard h = {
             .kind = rendered_file_exposure(x, !x->is_secret), .service = s->name, .path = x->dest};
-        _cleanup_free_ char *cause = NULL, *line = NULL;
 
         if (h.kind == HAZARD_NONE) {
             continue;
         }
-        cause = hazard_describe(&h);
-        line = xasprintf("%s/conf.d/%s.conf:%d: %s. %s", s->group, s->name, x->file->line, cause,
+        _cleanup_free_ char *cause = hazard_describe(&h), *conf = service_site_path(s);
+        struct diagnostics *list = h.kind == HAZARD_SECRET_IN_UNIT ? &f->mistakes : &f->warnings;
+
+        diagnostic_set_remedy_sentence(
+            diagnostics_add(list, AT_LINE(conf, x->file->line), "%s", cause),
             hazard_remedy(h.kind));
-        findings_add(h.kind == HAZARD_SECRET_IN_UNIT ? f->mistakes : f->warnings, bytes_str(line));
     }
-}
-
-static void check_health_urls(
-    const struct offline *o, const struct service *s, const struct rendered *r, struct findings *f)
-{
-    _cleanup_strbuf_ struct strbuf mistakes = {0};
-
-    drained_urls_find(site_find_group(&o->site, s->group), r, &mistakes);
-    findings_add(f->mistakes, strbuf_bytes(&mistakes));
 }
 
 enum trial { TRIAL_PASSED, TRIAL_FAILED, TRIAL_LACKS_OWN_KEY };
@@ -155,7 +130,7 @@ static enum trial try_service(
         add_render_warnings(o, &r, is_guess, f);
         check_jobs(o, s, &r, f);
         check_exposures(s, &r, f);
-        check_health_urls(o, s, &r, f);
+        drained_urls_find(site_find_group(&o->site, s->group), &r, &f->mistakes);
     }
     if (rc < 0 && is_guess) {
         _cleanup_free_ char *line = xasprintf("whether this fails there too: %s", e.text);
@@ -163,7 +138,7 @@ static enum trial try_service(
 
         offline_note(o, s, text);
     } else if (rc < 0) {
-        (void)err_set(reterr, rc, "%s", e.text);
+        (void)err_copy(reterr, &e);
     }
     f->n_files += strcmp(s->host->name, SITE_ANY_HOST) == 0 && s->host->n_groups == 0 ? r.n : 0;
     if (rc == 0 || is_guess) {
@@ -200,7 +175,7 @@ static bool try_host(struct offline *o, struct host_bundles *bundles, const stru
 
     load_for_host(o, bundles, host, &c);
     if (c.n == 0 && c.n_faults > 0) {
-        (void)err_set(reterr, -EINVAL, "%s", c.faults[0].text);
+        (void)err_take(reterr, -EINVAL, diagnostic_copy(&c.faults[0].parts));
         return false;
     }
     for (size_t i = 0; i < c.n; i++) {
@@ -258,7 +233,7 @@ static bool try_layers(
             ret = true;
         } else if (has_passed) {
             err_prefix(&e, "with %s", path);
-            findings_add(f->mistakes, bytes_str(e.text));
+            (void)diagnostics_add_copy(&f->mistakes, e.parts);
         }
     }
     for (const struct site_group *g = site->groups; g < site->groups + site->n_groups; g++) {
@@ -276,7 +251,7 @@ static bool try_layers(
             ret = true;
         } else if (has_passed) {
             err_prefix(&e, "with %s/" SITE_VALUES_FILE, g->name);
-            findings_add(f->warnings, bytes_str(e.text));
+            (void)diagnostics_add_copy(&f->warnings, e.parts);
         }
     }
     return ret;
@@ -293,7 +268,7 @@ static void try_named_hosts(struct offline *o, struct host_bundles *bundles, str
 
         if (!try_host(o, bundles, &host, f, &e)) {
             err_prefix(&e, "on %s", host.name);
-            findings_add(f->mistakes, bytes_str(e.text));
+            (void)diagnostics_add_copy(&f->mistakes, e.parts);
         }
     }
 }
@@ -312,15 +287,8 @@ static void check_service(struct offline *o, struct service *s, struct findings 
     } else if (passes_elsewhere || trial == TRIAL_LACKS_OWN_KEY) {
         offline_note(o, s, "whether each host has the values of its own that the service needs");
     } else {
-        findings_add(f->mistakes, bytes_str(e.text));
+        (void)diagnostics_add_copy(&f->mistakes, e.parts);
     }
-}
-
-static void add_skipped_time(void *findings, const char *cause)
-{
-    _cleanup_free_ char *line = xasprintf("%s. " SKIPPED_TIME_REMEDY, cause);
-
-    findings_add(((struct findings *)findings)->mistakes, bytes_str(line));
 }
 
 static struct findings check_cluster(const struct site_input *input, const struct shaped *secrets)
@@ -329,14 +297,14 @@ static struct findings check_cluster(const struct site_input *input, const struc
     struct findings f = read_site(&o, input, true);
 
     if (o.is_read) {
-        site_jobs_find_skipped(&(struct site){0}, &o.site, add_skipped_time, &f);
+        site_jobs_find_skipped(&(struct site){0}, &o.site, &f.mistakes);
     }
     for (size_t g = 0; g < o.site.n_groups && o.is_read; g++) {
         for (size_t i = 0; i < o.site.groups[g].config->n; i++) {
             check_service(&o, o.site.groups[g].config->services[i], &f);
         }
     }
-    if (json_object_size(f.mistakes) > 0) {
+    if (f.mistakes.n > 0) {
         drop_typos(&o.site, &f);
     }
     findings_locate(&f, &o.site, input->directory);
@@ -345,40 +313,62 @@ static struct findings check_cluster(const struct site_input *input, const struc
 
 /* ---- all clusters ---- */
 
-/* The message of each line gets the array "clusters". */
-static void collect_lines(json_t *all, json_t *lines, const char *cluster)
+/* Returns what makes a message equal in two clusters, which the caller frees. */
+static char *identity_of(const struct site_message *m)
 {
-    json_t *message;
-    const char *line;
+    _cleanup_free_ char *text = diagnostic_text(&m->found);
+    _cleanup_free_ char *escaped = text_escaped(bytes_str(text));
 
-    json_object_foreach(lines, line, message)
-    {
-        if (json_object_get(all, line) == NULL) {
-            (void)json_object_set(all, line, message);
-        }
-        names_add(json_object_get(all, line), "clusters", cluster);
+    return xasprintf("%d %s", (int)m->severity, escaped);
+}
+
+static void note_cluster(json_t *clusters, const struct site_messages *list, const char *cluster)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        _cleanup_free_ char *identity = identity_of(&list->all[i]);
+
+        names_add(clusters, identity, cluster);
     }
 }
 
-/* Returns the lines, the caller's. A line names its clusters unless it holds for all of them. */
-static json_t *name_clusters(json_t *all, size_t n_clusters)
+/* A mistake or a warning names its clusters, unless it holds for all of them. */
+static void name_clusters(struct site_message *m, const json_t *clusters, size_t n_clusters)
 {
-    json_t *ret = json_object(), *message;
-    const char *line;
+    _cleanup_free_ char *identity = identity_of(m);
 
-    json_object_foreach(all, line, message)
-    {
-        const json_t *clusters = json_object_get(message, "clusters");
-        _cleanup_free_ char *names = names_brief(clusters);
-        _cleanup_free_ char *ending =
-            json_array_size(clusters) < n_clusters ? xasprintf(" (in %s)", names) : xstrdup("");
-        _cleanup_free_ char *named = xasprintf("%s%s", line, ending);
+    m->clusters = json_incref(json_object_get(clusters, identity));
+    if (json_array_size(m->clusters) < n_clusters) {
+        _cleanup_free_ char *names = names_brief(m->clusters);
+        _cleanup_free_ char *scope = xasprintf("in %s", names);
 
-        (void)json_object_set_new(
-            message, "text", json_sprintf("%s%s", v3_text(message, "text"), ending));
-        (void)json_object_set(ret, named, message);
+        diagnostic_set(&m->found.scope, scope);
     }
-    return ret;
+}
+
+/* Moves the messages of all clusters into a single list, with the errors first. */
+static void merge_clusters(
+    struct findings *each, const struct str_list *names, struct site_messages *to)
+{
+    json_auto_t *clusters = json_object();
+
+    for (size_t k = 0; k < names->n; k++) {
+        note_cluster(clusters, &each[k].messages, names->items[k]);
+    }
+    for (enum site_severity severity = 0; severity < SITE_SEVERITIES; severity++) {
+        for (size_t k = 0; k < names->n; k++) {
+            for (size_t i = 0; i < each[k].messages.n; i++) {
+                struct site_message *m = &each[k].messages.all[i];
+
+                if (m->severity != severity) {
+                    continue;
+                }
+                if (severity != SITE_NOTE) {
+                    name_clusters(m, clusters, names->n);
+                }
+                site_messages_move(to, m);
+            }
+        }
+    }
 }
 
 /* The secrets are read only once, since they may come through a pipe. */
@@ -386,26 +376,23 @@ static struct findings check_clusters(struct site_input input, const struct str_
 {
     _cleanup_shaped_ struct shaped secrets = {0};
     _cleanup_err_ struct err e = {0};
-    json_auto_t *mistakes = json_object(), *warnings = json_object();
-    const int r = input.secrets != NULL ? site_secrets_read(&secrets, input.secrets, &e) : 0;
-    struct findings all = {.notes = json_object(), .unknown = json_object()};
+    _cleanup_free_ struct findings *each = xcalloc(clusters->n, sizeof(*each));
+    struct findings all = {.unknown = json_object()};
 
-    for (size_t i = 0; i < clusters->n && r == 0; i++) {
-        _cleanup_(findings_deinit) struct findings f = {0};
-
-        input.cluster = clusters->items[i];
-        f = check_cluster(&input, &secrets);
-        collect_lines(mistakes, f.mistakes, input.cluster);
-        collect_lines(warnings, f.warnings, input.cluster);
-        (void)json_object_update(all.unknown, f.unknown);
-        (void)json_object_update(all.notes, f.notes);
-        all.n_files += f.n_files;
-        all.is_incomplete = all.is_incomplete || f.is_incomplete;
+    if (input.secrets != NULL && site_secrets_read(&secrets, input.secrets, &e) != 0) {
+        (void)site_messages_add(&all.messages, nullptr, SITE_ERROR, e.parts);
+        return all;
     }
-    all.mistakes = name_clusters(mistakes, clusters->n);
-    all.warnings = name_clusters(warnings, clusters->n);
-    if (r != 0) {
-        findings_add(all.mistakes, bytes_str(e.text));
+    for (size_t i = 0; i < clusters->n; i++) {
+        input.cluster = clusters->items[i];
+        each[i] = check_cluster(&input, &secrets);
+        (void)json_object_update(all.unknown, each[i].unknown);
+        all.n_files += each[i].n_files;
+        all.is_incomplete = all.is_incomplete || each[i].is_incomplete;
+    }
+    merge_clusters(each, clusters, &all.messages);
+    for (size_t i = 0; i < clusters->n; i++) {
+        findings_deinit(&each[i]);
     }
     return all;
 }
@@ -467,10 +454,11 @@ static void write_files(const struct rendered *r, int out, struct findings *f)
         const bool is_there = !x->is_left_out && x->file->kind != FILE_ABSENT;
         const int rc =
             is_there ? site_write_file(out, x->dest + 1, strbuf_bytes(&x->contents), mode) : 0;
-        _cleanup_free_ char *line =
-            rc < 0 ? xasprintf("cannot write %s below --out: %s", x->dest, strerror(-rc)) : NULL;
 
-        findings_add(f->mistakes, bytes_str(line != NULL ? line : ""));
+        if (rc < 0) {
+            (void)diagnostics_add(
+                &f->mistakes, NOWHERE, "cannot write %s below --out: %s", x->dest, strerror(-rc));
+        }
         f->n_files += is_there && rc == 0;
     }
 }
@@ -508,7 +496,7 @@ static void collect_files(
 static const char *only_group(const struct site *s, const char *dest, struct findings *f)
 {
     json_auto_t *names = json_array();
-    _cleanup_free_ char *list = NULL, *line = NULL;
+    _cleanup_free_ char *list = NULL;
     const char *found = NULL;
 
     for (size_t i = 0; i < s->n_groups; i++) {
@@ -521,14 +509,15 @@ static const char *only_group(const struct site *s, const char *dest, struct fin
         return found;
     }
     list = names_brief(names);
-    line = xasprintf("the site has several groups (%s); choose with --group", list);
-    if (found == NULL) {
-        free(line);
-        line = dest != NULL
-            ? xasprintf("%s is neither a directory nor a file that the site makes", dest)
-            : xstrdup("the site has no service");
+    if (found != NULL) {
+        (void)diagnostics_add(
+            &f->mistakes, NOWHERE, "the site has several groups (%s); choose with --group", list);
+    } else if (dest != NULL) {
+        (void)diagnostics_add(&f->mistakes, NOWHERE,
+            "%s is neither a directory nor a file that the site makes", dest);
+    } else {
+        (void)diagnostics_add(&f->mistakes, NOWHERE, "the site has no service");
     }
-    findings_add(f->mistakes, bytes_str(line));
     return NULL;
 }
 
@@ -539,7 +528,7 @@ static void render_host(
 
     offline_load(o, host, NULL, &c);
     for (size_t i = 0; i < c.n_faults; i++) {
-        findings_add(f->mistakes, bytes_str(c.faults[i].text));
+        (void)diagnostics_add_copy(&f->mistakes, &c.faults[i].parts);
     }
     for (size_t i = 0; i < c.n; i++) {
         _cleanup_(rendered_deinit) struct rendered r = {0};
@@ -547,7 +536,7 @@ static void render_host(
         bool is_guess;
 
         if (offline_render(o, c.services[i], &r, &is_guess, &e) < 0) {
-            findings_add(f->mistakes, bytes_str(e.text));
+            (void)diagnostics_add_copy(&f->mistakes, e.parts);
         } else {
             add_render_warnings(o, &r, is_guess, f);
         }
@@ -562,14 +551,13 @@ static void render_host(
 static void keep_only(const char *dest, struct findings *f)
 {
     json_t *kept = json_pack("{s:O*}", dest, json_object_get(f->contents, dest));
-    _cleanup_free_ char *line =
-        xasprintf("this host gets no file %s; check --host and --group", dest);
 
     json_decref(f->contents);
     f->contents = kept;
     f->n_files = json_object_size(kept);
-    if (f->n_files == 0 && json_object_size(f->mistakes) == 0) {
-        findings_add(f->mistakes, bytes_str(line));
+    if (f->n_files == 0 && f->mistakes.n == 0) {
+        (void)diagnostics_add(
+            &f->mistakes, NOWHERE, "this host gets no file %s; check --host and --group", dest);
     }
 }
 
@@ -584,25 +572,26 @@ struct findings site_render(
     const char *group;
 
     facts.name = host->name != NULL ? host->name : SITE_ANY_HOST;
-    if (host->groups == NULL && json_object_size(f.mistakes) == 0) {
+    if (host->groups == NULL && f.mistakes.n == 0) {
         group = only_group(&o.site, to.dest, &f);
         facts.groups = &group;
         facts.n_groups = 1;
     }
     if (to.out == NULL) {
         f.contents = json_object();
-    } else if (json_object_size(f.mistakes) == 0) {
+    } else if (f.mistakes.n == 0) {
         fd = open_out(to.out, &e);
     }
-    findings_add(f.mistakes, bytes_str(e.text != NULL ? e.text : ""));
-    for (size_t i = 0; i < host->n_groups && o.is_read; i++) {
-        _cleanup_free_ char *line = xasprintf(
-            "--group: the site has no directory %s; is its name misspelt?", host->groups[i]);
-
-        findings_add(
-            f.warnings, bytes_str(site_find_group(&o.site, host->groups[i]) == NULL ? line : ""));
+    if (e.code != 0) {
+        (void)diagnostics_add_copy(&f.mistakes, e.parts);
     }
-    if (json_object_size(f.mistakes) == 0) {
+    for (size_t i = 0; i < host->n_groups && o.is_read; i++) {
+        if (site_find_group(&o.site, host->groups[i]) == NULL) {
+            (void)diagnostics_add(&f.warnings, NOWHERE,
+                "--group: the site has no directory %s; is its name misspelt?", host->groups[i]);
+        }
+    }
+    if (f.mistakes.n == 0) {
         render_host(&o, &facts, fd, &f);
     }
     if (to.dest != NULL) {

@@ -7,6 +7,7 @@
 #include <jansson.h>
 
 #include "host_facts.h"
+#include "site_message.h"
 
 struct site;
 
@@ -17,12 +18,12 @@ struct site_input {
     const char *cluster; /* of --to, or NULL */
 };
 
-/* All owned. The first three are {LINE: its message (site_message.h)}. */
+/* All owned. */
 struct findings {
-    json_t *mistakes, *warnings;
-    json_t *notes;    /* or NULL */
-    json_t *unknown;  /* {what only a cluster knows: [SERVICE, …]} */
-    json_t *contents; /* {DEST: text}, of a render without a directory; else NULL */
+    struct diagnostics mistakes, warnings, notes; /* while the check runs; with repetitions */
+    struct site_messages messages; /* the result, which findings_locate makes from these lists */
+    json_t *unknown;               /* {what only a cluster knows: [SERVICE, …]} */
+    json_t *contents;              /* {DEST: text}, of a render without a directory; else NULL */
     size_t n_files;
     bool is_incomplete; /* a mistake has ended the check before the services */
 };
@@ -48,9 +49,7 @@ struct findings site_render(
  * service_diff.h. */
 struct findings site_diff_rendered(
     const char *older, const struct site_input *input, json_t *ret_diffs, json_t *ret_services);
-/* Adds each line of the text to an object of struct findings. */
-void findings_add(json_t *to, struct bytes text);
-/* Gives each message its place and its source lines. */
+/* Makes the messages, with their source lines. */
 void findings_locate(struct findings *f, const struct site *s, const char *directory);
 
 /* Writes a new file or link below an open directory, and follows no link. Returns 0 or -errno. */

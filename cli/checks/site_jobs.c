@@ -59,59 +59,56 @@ static bool is_usual_name(const char *user)
     return true;
 }
 
-static void lint_shell_line(struct site *s, const struct service_file *f, const char *place)
+static void lint_shell_line(struct site *s, const struct service_file *f, struct source_place at)
 {
     const struct service_job *job = f->job;
     const struct shell_traps traps = shell_traps_find(job->run);
     const bool is_bash = strstr(job->shell, "/bash") != NULL;
 
     if (traps.redirects_both && !is_bash) {
-        strbuf_printf(&s->notes,
-            "%s: %s may read &> as & and >, so a failed command counts as ok; write shell = "
-            "/bin/bash, or >FILE 2>&1\n",
-            place, job->shell);
-    }
-    if (traps.calls_source && !is_bash) {
-        strbuf_printf(&s->notes,
-            "%s: %s may not know source; write shell = /bin/bash, or a dot in its place\n", place,
+        (void)diagnostics_add(&s->notes, at,
+            "%s may read &> as & and >, so a failed command counts as ok; write shell = "
+            "/bin/bash, or >FILE 2>&1",
             job->shell);
     }
+    if (traps.calls_source && !is_bash) {
+        (void)diagnostics_add(&s->notes, at,
+            "%s may not know source; write shell = /bin/bash, or a dot in its place", job->shell);
+    }
     if (traps.relative.len > 0 && job->dir == NULL) {
-        strbuf_printf(&s->notes,
-            "%s: %.*s is a relative path, and a job starts in /. To start in the user's home, as "
-            "cron does, add dir = ~ to [%s]\n",
-            place, (int)traps.relative.len, (const char *)traps.relative.data, f->name);
+        (void)diagnostics_add(&s->notes, at,
+            "%.*s is a relative path, and a job starts in /. To start in the user's home, as "
+            "cron does, add dir = ~ to [%s]",
+            (int)traps.relative.len, (const char *)traps.relative.data, f->name);
     }
 }
 
 static void lint_job(struct site *s, const struct service_file *f)
 {
     const struct service_job *job = f->job;
-    _cleanup_free_ char *place = xasprintf("%s:%d", f->src, job->run_line);
+    const struct source_place at = AT_LINE(f->src, job->run_line);
     const char *pattern = job->shell != NULL ? NULL : argv_find_pattern(job->run);
 
     if (strstr(job->run, SERVICE_HOST_NAME) != NULL) {
-        strbuf_printf(
-            &s->notes, "%s: run is not a template, so " SERVICE_HOST_NAME " stays text\n", place);
+        (void)diagnostics_add(
+            &s->notes, at, "run is not a template, so " SERVICE_HOST_NAME " stays text");
     }
     if (job_shell_is_known(job->shell)) {
-        lint_shell_line(s, f, place);
+        lint_shell_line(s, f, at);
     }
     if (pattern != NULL) {
-        strbuf_printf(&s->notes,
-            "%s: the command gets %c as plain text. To expand it, add shell = yes to [%s]; to keep "
-            "it, put quotes around it\n",
-            place, *pattern, f->name);
+        (void)diagnostics_add(&s->notes, at,
+            "the command gets %c as plain text. To expand it, add shell = yes to [%s]; to keep "
+            "it, put quotes around it",
+            *pattern, f->name);
     }
     if (strstr(job->run, "\\%") != NULL) {
-        strbuf_printf(&s->notes,
-            "%s: only a crontab needs \\%%, and between quotes the backslash stays; write %%\n",
-            place);
+        (void)diagnostics_add(&s->notes, at,
+            "only a crontab needs \\%%, and between quotes the backslash stays; write %%");
     }
     if (job->user != NULL && !is_usual_name(job->user)) {
-        strbuf_printf(&s->notes,
-            "%s:%d: the user has a blank or a character outside of ASCII; check its spelling\n",
-            f->src, f->line);
+        (void)diagnostics_add(&s->notes, AT_LINE(f->src, f->line),
+            "the user has a blank or a character outside of ASCII; check its spelling");
     }
 }
 
@@ -124,8 +121,8 @@ static void lint_suspended(struct site *s, const struct site_job *j)
 
     if (has_condition && j->job->on[0] != '/' &&
         calendar_clean(bytes_str(j->job->on), &calendar, &e) < 0) {
-        strbuf_printf(&s->notes, "%s:%d: this job cannot be switched on: %s\n", j->timer->src,
-            j->job->on_line, e.text);
+        (void)diagnostics_add(&s->notes, AT_LINE(j->timer->src, j->job->on_line),
+            "this job cannot be switched on: %s", e.text);
     }
 }
 
@@ -159,7 +156,7 @@ static bool are_alike(const struct site_job *a, const struct site_job *b)
     return strcmp(a->service->name, b->service->name) == 0 && strcmp(a->job->on, b->job->on) == 0;
 }
 
-void site_jobs_find_renamed(const struct site *last, const struct site *s, struct strbuf *ret)
+void site_jobs_find_renamed(const struct site *last, const struct site *s, struct diagnostics *out)
 {
     _cleanup_(site_jobs_deinit) struct site_jobs before = list_jobs(last), after = list_jobs(s);
 
@@ -173,10 +170,10 @@ void site_jobs_find_renamed(const struct site *last, const struct site *s, struc
             const char *name = after.all[k].job->name;
 
             if (are_alike(&before.all[i], &after.all[k]) && !has_name(&before, name)) {
-                strbuf_printf(ret,
+                (void)diagnostics_add(out, NOWHERE,
                     "the job %s replaces %s, but has its own lock, so it can overlap the last run "
                     "of %s. To prevent that, remove the old job first, and wait until decree locks "
-                    "no longer lists it\n",
+                    "no longer lists it",
                     name, old_name, old_name);
             }
         }

@@ -9,16 +9,14 @@ struct rendered;
 /* Adds to the warnings and notes of the site. */
 void site_jobs_lint(struct site *s);
 /* Names each job that seems to be a job of the last version under a new name. */
-void site_jobs_find_renamed(const struct site *last, const struct site *s, struct strbuf *ret);
+void site_jobs_find_renamed(const struct site *last, const struct site *s, struct diagnostics *out);
 
-/* skipped_times.c: visits each job whose time daylight saving skips, unless `last` has it with the
+/* skipped_times.c: names each job whose time daylight saving skips, unless `last` has it with the
  * same time. Finds nothing on a machine without systemd. */
-void site_jobs_find_skipped(const struct site *last, const struct site *s,
-    void (*visit)(void *data, const char *cause), void *data);
-#define SKIPPED_TIME_REMEDY "Choose a time outside that hour, such as 03:30, or a time in UTC"
+void site_jobs_find_skipped(const struct site *last, const struct site *s, struct diagnostics *out);
 
 /* job_mistakes.c: finds in a rendered service what the plan of any host would refuse. Returns false
  * if this machine cannot test all calendars. */
-bool site_jobs_find_mistakes(const struct rendered *r, struct strbuf *ret);
+bool site_jobs_find_mistakes(const struct rendered *r, struct diagnostics *out);
 
 #endif

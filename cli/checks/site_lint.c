@@ -41,34 +41,44 @@ static const char *const trap_texts[] = {
     [TRAP_SLASH] = "cuts a name in %s at its slash",
     [TRAP_EMPTY_MAP] = "misses an empty entry of %s",
     [TRAP_FALSE] = "gives %s as a text, so its false counts as true",
-    [TRAP_QUOTED] = "gives %s as a text, which counts as true; remove its quotes",
-    [TRAP_SECRET_WORD] = "gives %s as a text, which counts as true; write a boolean in YAML: false",
+    [TRAP_QUOTED] = "gives %s as a text, which counts as true",
+    [TRAP_SECRET_WORD] = "gives %s as a text, which counts as true",
     [TRAP_LIST] = "sees the list %s only as keys below it",
     [TRAP_MAP] = "sees the map %s only as keys below it",
     [TRAP_TEMPLATE] = "gives the text of %s without rendering it",
 };
 
 struct lint {
-    struct strbuf *faults; /* of the site; only in site_lint */
+    struct diagnostics *faults; /* of the site; only in site_lint */
     const struct site *site;
-    struct tree traps;     /* by setting, NUL and enum trap; with the place of the value */
-    struct tree settings;  /* the keys of values and shapes, without their layers */
-    struct name_set lines; /* the warnings in their order, without repetitions */
+    struct tree traps;    /* by setting, NUL and enum trap; with the place of the value */
+    struct tree settings; /* the keys of values and shapes, without their layers */
+    struct diagnostics *out;
+    struct name_set seen; /* the texts of its warnings, since files share templates */
+    const struct site_reference *reference;
     const struct service *s;
     const struct service_file *f;
     const char *conf; /* the path of the service's file */
 };
 
-_printf_(3, 4) static void warn(struct lint *l, struct template_place at, const char *format, ...)
+static void report(struct lint *l, struct diagnostic warning_consume)
 {
-    _cleanup_strbuf_ struct strbuf line = {0};
+    _cleanup_diagnostic_ struct diagnostic warning = warning_consume;
+    _cleanup_free_ char *text = diagnostic_text(&warning);
+
+    if (!name_set_has(&l->seen, text)) {
+        (void)name_set_add(&l->seen, text);
+        (void)diagnostics_add_copy(l->out, &warning);
+    }
+}
+
+_printf_(3, 4) static void warn(struct lint *l, struct source_place at, const char *format, ...)
+{
     va_list ap;
 
-    strbuf_printf(&line, "%s%s%.0u: ", at.file, at.line != 0 ? ":" : "", at.line);
     va_start(ap, format);
-    strbuf_vprintf(&line, format, ap);
+    report(l, diagnostic_vmake(at, format, ap));
     va_end(ap);
-    name_set_add(&l->lines, strbuf_cstr(&line));
 }
 
 /* ---- traps ---- */
@@ -244,7 +254,8 @@ static void try_traps(
             _cleanup_free_ char *text = text_replace(trap_texts[trap], "%s", value);
 
             if (is_typed) {
-                warn(l, read->at, "value %s", text);
+                warn(l, read->at, "value %s; %s", text,
+                    trap == TRAP_QUOTED ? "remove its quotes" : "write a boolean in YAML: false");
             } else if (strcmp(read->function, "each") == 0 && trap == TRAP_LIST) {
                 warn(l, read->at,
                     "each %s, so the files are named 0, 1, 2; let the template use {{.value}}, or "
@@ -332,24 +343,33 @@ static void check_read(void *data, const struct template_read *read)
     }
 }
 
-static void on_field(void *data, struct template_place at, struct bytes name)
+static void on_field(void *data, struct source_place at, struct bytes name)
 {
     struct lint *l = data;
     const bool is_of_set =
         bytes_is(name, "name") || bytes_is(name, "key") || bytes_is(name, "value");
 
     if (!bytes_is(name, "host") && !(is_of_set && l->f->each != NULL)) {
-        warn(l, at,
-            "this template has no .%.*s, so it gives <no value>. For a value write value "
-            "\"/path\"; for "
-            "braces that belong to the file, set delimiters = [[ ]] or use copy = NAME",
+        struct diagnostic warning = diagnostic_make(at,
+            "this template has no .%.*s, so it gives <no value>; for a value write value "
+            "\"/path\". For braces that belong to the file, set delimiters = [[ ]] or use copy = "
+            "NAME",
             (int)name.len, (const char *)name.data);
+
+        warning.kind = DIAGNOSTIC_NO_VALUE;
+        report(l, warning);
     }
 }
 
-static void on_habit(void *data, struct template_place at, const char *text)
+static void on_habit(void *data, struct source_place at, const char *text)
 {
-    warn(data, at, "%s", text);
+    struct lint *l = data;
+    struct diagnostic warning = diagnostic_fixed(at, text);
+
+    if (l->reference != nullptr) {
+        diagnostic_relocate(&warning, l->reference->at);
+    }
+    report(l, warning);
 }
 
 /* Its files would be removed. A set without a neighbour in the site gets its keys by puts. */
@@ -363,7 +383,7 @@ static void check_each(struct lint *l, const struct service_file *f)
         l->s->when == NULL && strstr(f->each, SITE_ANY_HOST) == NULL &&
         !secret_is_marked(strbuf_bytes(&l->site->marks), bytes_str(below)) &&
         !scopes_cover(l->s->live.scopes, l->s->live.n, bytes_str(f->each))) {
-        warn(l, (struct template_place){l->conf, (unsigned)f->line},
+        warn(l, AT_LINE(l->conf, f->line),
             "the site has no value %s, so this set has no files. Correct the name; or write it as "
             "{} if its keys come by decree put",
             f->each);
@@ -375,7 +395,7 @@ static void check_private_key(struct lint *l, const struct service_file *f)
     const bool is_public = f->attrs.mode == (mode_t)-1 || (f->attrs.mode & S_IROTH) != 0;
 
     if (f->kind == FILE_COPY && secret_has_private_key(buf_bytes(f->copy))) {
-        warn(l, (struct template_place){f->src, 0},
+        warn(l, AT_FILE(f->src),
             "this file has a private key, which each stored version keeps%s. Supply the key with "
             "--secrets, and let a template print it; until then %s mode = 0600 in %s:%d",
             is_public ? ", and each user of a host may read" : "",
@@ -387,7 +407,7 @@ static void lint_reload(struct lint *l)
 {
     for (char *const *word = l->s->reload.argv; word != NULL && *word != NULL; word++) {
         if (strstr(*word, SERVICE_DEST) != NULL || strstr(*word, "{{ .dest }}") != NULL) {
-            warn(l, (struct template_place){l->conf, 0},
+            warn(l, AT_FILE(l->conf),
                 "the reload of a service gets " SERVICE_DEST " with its braces; move this reload "
                 "into the section of the file");
         }
@@ -401,7 +421,7 @@ static void lint_update(struct lint *l, const struct service_file *f)
         haproxy_config_parse(source != NULL ? source->value : BYTES_LITERAL(""));
 
     if (template_calls(f->template, "stamp")) {
-        warn(l, (struct template_place){f->src, 0},
+        warn(l, AT_FILE(f->src),
             "the stamp changes with each file, so each update becomes a reload; remove it, since "
             "the agent proves the reloads of HAProxy by itself");
     }
@@ -409,7 +429,7 @@ static void lint_update(struct lint *l, const struct service_file *f)
         const char *obstacle = haproxy_backend_obstacle(&config.backends[i], config.defaults);
 
         if (obstacle != NULL && config.backends[i].has_braces) {
-            warn(l, (struct template_place){f->src, 0},
+            warn(l, AT_FILE(f->src),
                 "with %s, each new server needs a reload in place of an update; write the "
                 "options, and any id, on each server line",
                 obstacle);
@@ -449,7 +469,7 @@ static void check_reads(struct lint *l, const struct service_file *f)
         &(struct template_survey){.data = l, .member_key = member, .on_read = check_read});
     if (f->each != NULL && !f->reads_shapes) {
         check_traps(l,
-            &(struct template_read){{l->conf, (unsigned)f->line}, "each", .pattern = f->each},
+            &(struct template_read){AT_LINE(l->conf, f->line), "each", .pattern = f->each},
             f->each);
     }
 }
@@ -498,7 +518,7 @@ static void lint_values(struct lint *l)
         const enum shape_kind kind = shapes_find(&s->shapes, e->key).kind;
 
         if (kind != SHAPE_VERBATIM && kind != SHAPE_TEMPLATE && has_jinja(e->value)) {
-            warn(l, (struct template_place){e->source, e->line},
+            warn(l, AT_LINE(e->source, e->line),
                 "%s has Jinja's braces, but only a value with !template is rendered, as in: "
                 "!template '{{value \"/app/dir\"}}/log'. Write !!str before a value that shall "
                 "keep "
@@ -507,7 +527,7 @@ static void lint_values(struct lint *l)
             n++;
         } else if (kind == SHAPE_TEXT &&
             bytes_find(e->value, BYTES_LITERAL("{{value \"/"), 0) < e->value.len) {
-            warn(l, (struct template_place){e->source, e->line},
+            warn(l, AT_LINE(e->source, e->line),
                 "%s refers to a value, but is not rendered; write !template before its quotes",
                 (const char *)layered_key_parse(e->key).setting.data);
             n++;
@@ -518,9 +538,11 @@ static void lint_values(struct lint *l)
 static void lint_references(struct lint *l)
 {
     for (size_t i = 0; i < l->site->n_references; i++) {
-        template_survey(l->site->references[i].template,
-            &(struct template_survey){.data = l, .on_habit = on_habit});
+        l->reference = &l->site->references[i];
+        template_survey(
+            l->reference->template, &(struct template_survey){.data = l, .on_habit = on_habit});
     }
+    l->reference = nullptr;
 }
 
 /* A version that renames all values deletes each key, and puts another. */
@@ -532,12 +554,11 @@ static void check_size_of_values(struct site *s)
         bytes += s->values.entries[i].key.len + VALUES_TXN_FRAME_BYTES;
     }
     if (bytes > VALUES_TXN_BYTES_MAX) {
-        strbuf_printf(&s->warnings,
-            "%s: a change of all %zu values would take up to %s, and one apply or revert changes "
+        (void)diagnostics_add(&s->warnings, AT_FILE(s->values.entries[s->values.n - 1].source),
+            "a change of all %zu values would take up to %s, and one apply or revert changes "
             "at "
-            "most %s; move bulk data into files, or store it with decree import\n",
-            s->values.entries[s->values.n - 1].source, s->values.n, text_size(bytes).text,
-            text_size(VALUES_TXN_BYTES_MAX).text);
+            "most %s; move bulk data into files, or store it with decree import",
+            s->values.n, text_size(bytes).text, text_size(VALUES_TXN_BYTES_MAX).text);
     }
 }
 
@@ -548,8 +569,7 @@ static void visit_files(struct lint *l, void (*visit)(struct lint *l, const stru
 
     for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
         for (size_t i = 0; i < g->config->n; i++) {
-            _cleanup_free_ char *conf =
-                xasprintf("%s/conf.d/%s.conf", g->name, g->config->services[i]->name);
+            _cleanup_free_ char *conf = service_site_path(g->config->services[i]);
 
             l->s = g->config->services[i];
             l->conf = conf;
@@ -570,7 +590,7 @@ static void note_unverified_proxy(struct lint *l, const struct service_file *f)
         return;
     }
     if (verify == NULL || unit_job_is_named(verify[0]) || unit_helper_is_named(verify[0])) {
-        warn(l, (struct template_place){l->conf, 0},
+        warn(l, AT_FILE(l->conf),
             "nothing requests a page from %s, so a wrong upstream would reach all hosts; add "
             "verify = https://NAME/PAGE",
             program);
@@ -597,7 +617,7 @@ static void note_quoted_setup(struct lint *l, const struct service_file *f)
         const struct bytes line = bytes_cut(&script, '\n');
 
         if (is_quoted_command(line)) {
-            warn(l, (struct template_place){l->conf, (unsigned)f->line},
+            warn(l, AT_LINE(l->conf, f->line),
                 "setup = %.*s: quotes make the whole command the name of a program; remove the "
                 "quotes",
                 (int)line.len, (const char *)line.data);
@@ -625,27 +645,24 @@ static void check_values_of_urls(struct lint *l, const struct service_file *f)
         const char *why = why_unfit_for_url(l, bytes_str(keys->items[i]));
 
         if (why != NULL) {
-            strbuf_printf(l->faults, "%s: verify: %s is %s; give the URL an ordinary value\n",
-                l->conf, keys->items[i], why);
+            (void)diagnostics_add(l->faults, AT_FILE(l->conf),
+                "verify: %s is %s; give the URL an ordinary value", keys->items[i], why);
         }
     }
 }
 
-static void finish(struct lint *l, struct strbuf *out)
+static void lint_deinit(struct lint *l)
 {
-    for (size_t i = 0; i < l->lines.n; i++) {
-        strbuf_printf(out, "%s\n", l->lines.items[i]);
-    }
-    name_set_deinit(&l->lines);
+    name_set_deinit(&l->seen);
     tree_deinit(&l->traps);
     tree_deinit(&l->settings);
 }
 
 void site_lint(struct site *s)
 {
-    struct lint l = {.site = s, .faults = &s->faults};
+    _cleanup_(lint_deinit) struct lint l = {.site = s, .faults = &s->faults, .out = &s->warnings};
 
-    strbuf_append_bytes(&s->warnings, strbuf_bytes(&s->strays));
+    diagnostics_add_all(&s->warnings, &s->strays);
     check_size_of_values(s);
     find_traps(&l);
     find_settings(&l, &s->values);
@@ -655,17 +672,15 @@ void site_lint(struct site *s)
     visit_files(&l, check_reads);
     lint_values(&l);
     lint_references(&l);
-    finish(&l, &s->warnings);
     site_jobs_lint(s);
     site_find_braces(s);
-    if (s->faults.len == 0) { /* a broken service seems to read nothing */
+    if (s->faults.n == 0) { /* a broken service seems to read nothing */
         site_find_typos(s, &s->typos);
-        strbuf_append_bytes(&s->warnings, strbuf_bytes(&s->typos));
+        diagnostics_add_all(&s->warnings, &s->typos);
     }
-    l = (struct lint){.site = s};
+    l.out = &s->notes;
     visit_files(&l, note_unverified_proxy);
     visit_files(&l, note_quoted_setup);
-    finish(&l, &s->notes);
     site_note_free_text(s);
 }
 
@@ -686,13 +701,12 @@ static void add_word_traps(struct lint *l, const struct tree *supplied)
     }
 }
 
-void site_lint_secrets(const struct site *s, const struct tree *supplied, struct strbuf *ret_lines)
+void site_lint_secrets(const struct site *s, const struct tree *supplied, struct diagnostics *out)
 {
-    struct lint l = {.site = s};
+    _cleanup_(lint_deinit) struct lint l = {.site = s, .out = out};
 
     add_shape_traps(&l, &s->secrets.shapes);
     add_word_traps(&l, supplied);
     (void)tree_sort(&l.traps);
     visit_files(&l, check_reads);
-    finish(&l, ret_lines);
 }

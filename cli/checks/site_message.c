@@ -1,273 +1,106 @@
-/* Parsers and renders begin their errors with a place, and each caller puts its own place in front:
- *
- *     web/conf.d/nginx.conf: web/templates/nginx.conf.tmpl:7: there is no function valeu
- *
- * The last place is the place of the mistake. A pipe gets cause and remedy on the line of the
- * place, for editors and grep. */
+/* A message with a line shows only the place of the mistake, and not the service that leads to it.
+ * A pipe gets cause and remedy on the line of the place, for editors and grep. */
 #include "site_message.h"
 
 #include <ctype.h>
-#include <regex.h>
 
 #include "fleet_json.h"
-#include "line_origins.h"
-#include "saved_text.h"
 #include "site.h"
 #include "table.h"
 #include "table_layout.h"
-#include "v3.h"
 
-#define SECRET_WORD "(passw|secret|token)"
+static const char *const severity_names[SITE_SEVERITIES] = {
+    [SITE_ERROR] = "error", [SITE_WARNING] = "warning", [SITE_NOTE] = "note"};
 
-enum { SOURCE_BYTES_MAX = 300 };
-
-static const char *const severity_names[SITE_SEVERITIES] = {"error", "warning", "note"};
-
-struct location {
-    const struct tree_entry *file; /* NULL: the text does not begin with a place */
-    unsigned line, column;
-    const char *rest; /* behind the place */
-};
-
-/* ---- places ---- */
-
-static unsigned take_number(const char **text)
+/* Returns the path, which the caller frees. */
+static char *path_from_here(const char *directory, const char *file)
 {
-    char *end;
-    unsigned long n;
-
-    if ((*text)[0] != ':' || !isdigit((unsigned char)(*text)[1])) {
-        return 0;
+    if (directory == nullptr || directory[0] == '\0' || strcmp(directory, ".") == 0) {
+        return xstrdup(file);
     }
-    n = strtoul(*text + 1, &end, 10);
-    *text = end;
-    return (unsigned)n;
+    return xasprintf("%s%s%s", directory, directory[strlen(directory) - 1] == '/' ? "" : "/", file);
 }
 
-static struct location read_place(const struct site *s, const char *text)
+static struct site_message message_make(
+    const struct site_sources *from, enum site_severity severity, const struct diagnostic *d)
 {
-    const size_t len = strcspn(text, ":");
-    struct location at = {tree_find(&s->files, bytes_make(text, len)), .rest = text + len};
+    struct site_message m = {.severity = severity, .found = diagnostic_copy(d)};
 
-    at.line = take_number(&at.rest);
-    at.column = take_number(&at.rest);
-    /* Otherwise the place is part of a sentence. */
-    at.rest = strncmp(at.rest, ": ", 2) == 0 ? at.rest + 2 : text;
-    return at;
+    if (from == nullptr || d->at.file == nullptr) {
+        return m;
+    }
+    const struct tree_entry *file = tree_find(&from->site->files, bytes_str(d->at.file));
+
+    if (file == nullptr) {
+        return m;
+    }
+    m.file = path_from_here(from->directory, d->at.file);
+    if (d->at.line != 0) {
+        m.source = source_lines_find(from, file, d->at.line);
+    }
+    if (d->kind == DIAGNOSTIC_MISSING_KEY) {
+        m.advice = site_advise_on_missing_key(from->site, d);
+    }
+    return m;
 }
 
-/* Appends the text without its places. */
-static struct location find_place(const struct site *s, const char *text, struct strbuf *out)
+static void message_deinit(struct site_message *m)
 {
-    const char *start = text;
-    struct location at;
-
-    while ((at = read_place(s, start)).file == NULL && strstr(start, ": ") != NULL) {
-        start = strstr(start, ": ") + 2;
-    }
-    if (at.file == NULL) {
-        strbuf_append_str(out, text);
-        return at;
-    }
-    for (const char *done = start; at.rest != done && read_place(s, at.rest).file != NULL;) {
-        done = at.rest;
-        at = read_place(s, at.rest);
-    }
-    strbuf_printf(out, "%.*s%s", (int)(start - text), text, at.rest);
-    return at;
+    diagnostic_deinit(&m->found);
+    free(m->file);
+    source_lines_deinit(&m->source);
+    free(m->advice);
+    json_decref(m->clusters);
 }
 
-/* ---- source lines ---- */
+/* ---- texts ---- */
 
-/* The file may not parse, so it counts as secret if it has each name of a mark. */
-static bool may_have_secret(struct bytes text, struct bytes marks)
+static char *take_escaped(char *text_consume)
 {
-    while (marks.len > 0) {
-        const struct bytes mark = bytes_cut(&marks, '\n');
-        struct bytes names = layered_key_parse(mark).setting;
-        bool has_all = mark.len > 0;
+    _cleanup_free_ char *text = text_consume;
 
-        while (names.len > 0 && has_all) {
-            const struct bytes name = bytes_cut(&names, '/');
+    return text_escaped(bytes_str(text));
+}
 
-            has_all = name.len == 0 || name.data[0] == '_' || isdigit(name.data[0]) ||
-                bytes_find(text, name, 0) < text.len;
+static const char *remedy_of(const struct site_message *m)
+{
+    return m->advice != nullptr ? m->advice : m->found.remedy;
+}
+
+/* Returns the text after the severity, which the caller frees. No editor can follow a place without
+ * a line, so such a place stays in this text. */
+static char *body_of(const struct site_message *m, const char *remedy)
+{
+    struct diagnostic d = m->found;
+
+    d.remedy = remedy;
+    if (m->source.line == 0) {
+        return take_escaped(diagnostic_text(&d));
+    }
+    return take_escaped(diagnostic_text_without_place(&d));
+}
+
+/* Returns the first line of the output, which the caller frees. */
+static char *head_of(const struct site_message *m, const char *remedy)
+{
+    _cleanup_free_ char *body = body_of(m, remedy);
+    struct strbuf head = {};
+
+    if (m->source.line != 0) {
+        text_escape(&head, bytes_str(m->file));
+        strbuf_printf(&head, ":%u", m->source.line);
+        if (m->found.at.column != 0) {
+            strbuf_printf(&head, ":%u", m->found.at.column);
         }
-        if (has_all) {
-            return true;
-        }
+        strbuf_append_str(&head, ": ");
     }
-    return false;
-}
-
-static bool may_quote(const struct site_sources *from, const char *path, struct bytes text)
-{
-    if (secret_has_private_key(text)) {
-        return false;
-    }
-    if (!site_is_values_file(path)) {
-        return true;
-    }
-    return !may_have_secret(text, strbuf_bytes(&from->site->marks)) &&
-        !may_have_secret(text, from->marks);
-}
-
-static bool matches(const char *pattern, const char *line)
-{
-    regex_t regex;
-    const int rc = regcomp(&regex, pattern, REG_EXTENDED | REG_ICASE | REG_NOSUB);
-    bool is_found;
-
-    decree_assert(rc == 0);
-    is_found = regexec(&regex, line, 0, NULL, 0) == 0;
-    regfree(&regex);
-    return is_found;
-}
-
-/* `decree check` does not know the marks of the store, and its output ends up in the logs of CI. */
-static bool sounds_secret(const char *path, struct bytes text, const char *line)
-{
-    _cleanup_free_ char *whole = NULL;
-
-    if (matches(SECRET_WORD "[a-z_]*[\"']? *[=:][ \"']*[^ \"'{/$]|://[^/ ]*:[^ {]*@", line)) {
-        return true;
-    }
-    if (!site_is_values_file(path)) {
-        return false;
-    }
-    /* A line without a name may continue the value of a password. */
-    whole = xstrndup((const char *)text.data, text.len);
-    return matches(SECRET_WORD, matches(":( |$)", line) ? line : whole);
-}
-
-static void add_source_line(json_t *source, const char *path, struct bytes text, unsigned number)
-{
-    const struct bytes line = text_line(text, number);
-    _cleanup_free_ char *name = xasprintf("%u", number);
-    _cleanup_free_ char *escaped = text_escaped(line);
-
-    if (line.len > 0 && line.len <= SOURCE_BYTES_MAX && !sounds_secret(path, text, escaped)) {
-        field_set_text(source, name, escaped);
-    }
-}
-
-/* An inferred `keys` takes the place of a blank line, or else moves the next lines down. */
-static unsigned line_as_written(
-    const struct tree_entry *file, struct bytes written, unsigned number)
-{
-    struct bytes rest = file->value;
-    unsigned n = 0;
-
-    for (unsigned i = 0; i < number && rest.len > 0; i++) {
-        const bool is_inferred =
-            site_is_inferred_line((const char *)file->key.data, bytes_cut(&rest, '\n'));
-        const struct bytes next = text_line(written, n + 1);
-        _cleanup_free_ char *text = xstrndup(next.len > 0 ? (const char *)next.data : "", next.len);
-
-        n += !is_inferred || text[strspn(text, " \t")] == '\0' ||
-            site_is_inferred_line((const char *)file->key.data, next);
-    }
-    return n;
-}
-
-static void add_line(const struct site_sources *from, struct location at, json_t *message)
-{
-    const char *path = (const char *)at.file->key.data;
-    const struct tree_entry *written = tree_find(&from->site->without_keys, at.file->key);
-    const bool is_unparsed = site_is_values_file(path) && !from->site->is_parsed;
-    _cleanup_strbuf_ struct strbuf text = {0};
-    json_auto_t *source = json_object();
-
-    (void)saved_text_decode((written != NULL ? written : at.file)->value, path, &text, NULL);
-    if (written != NULL) {
-        at.line = line_as_written(at.file, strbuf_bytes(&text), at.line);
-    }
-    field_set_count(message, "line", at.line);
-    field_set_count(message, "column", at.column);
-    if (!may_quote(from, path, strbuf_bytes(&text))) {
-        return;
-    }
-    if (is_unparsed) { /* YAML often notices a mistake in the next line */
-        add_source_line(source, path, strbuf_bytes(&text), at.line - 1);
-    }
-    add_source_line(source, path, strbuf_bytes(&text), at.line);
-    (void)json_object_set(message, "source", source);
-}
-
-/* ---- messages ---- */
-
-/* The caller's. */
-static char *path_from_here(const char *directory, struct bytes file)
-{
-    _cleanup_strbuf_ struct strbuf path = {0};
-
-    if (directory != NULL && strcmp(directory, ".") != 0 && directory[0] != '\0') {
-        strbuf_printf(&path, "%s%s", directory, directory[strlen(directory) - 1] == '/' ? "" : "/");
-    }
-    strbuf_append_bytes(&path, file);
-    return text_escaped(strbuf_bytes(&path));
-}
-
-json_t *site_message_make(const struct site_sources *from, const char *line)
-{
-    _cleanup_strbuf_ struct strbuf text = {0};
-    const struct location at = find_place(from->site, line, &text);
-    _cleanup_free_ char *file = NULL, *advice = NULL;
-    json_t *message = json_object();
-
-    if (at.file != NULL) {
-        file = path_from_here(from->directory, at.file->key);
-        field_set_text(message, "file", file);
-        field_set_text(message, "path", (const char *)at.file->key.data);
-    }
-    if (at.line != 0 && at.file != NULL) {
-        add_line(from, at, message);
-    } else { /* no editor can follow it, so it stays as it is */
-        strbuf_clear(&text);
-        strbuf_append_str(&text, line);
-    }
-    if (at.file != NULL && at.column != 0) { /* only a failed render has a column */
-        advice =
-            site_advise_on_missing_key(from->site, (const char *)at.file->key.data, at.line, line);
-    }
-    if (advice != NULL) {
-        strbuf_append_str(&text, "; ");
-        text_escape(&text, bytes_str(advice));
-    }
-    (void)json_object_set_new(message, "text", text_json(strbuf_cstr(&text)));
-    return message;
-}
-
-bool site_messages_add(json_t *all, enum site_severity severity, json_t *message)
-{
-    field_set_text(message, "severity", severity_names[severity]);
-    v3_for_each (other, all) {
-        if (json_equal(other, message)) {
-            return false;
-        }
-    }
-    return json_array_append(all, message) == 0;
-}
-
-bool site_message_is(const json_t *message, enum site_severity severity)
-{
-    return strcmp(v3_text(message, "severity"), severity_names[severity]) == 0;
-}
-
-/* ---- printing ---- */
-
-/* The remedy follows the first semicolon outside of an action. */
-static size_t length_of_cause(const char *text)
-{
-    const char *action = strstr(text, "}}: ");
-    const char *semicolon = strstr(action != NULL ? action : text, "; ");
-
-    return semicolon != NULL ? (size_t)(semicolon - text) : strlen(text);
+    strbuf_printf(&head, "%s: %s", severity_names[m->severity], body);
+    return strbuf_take_cstr(&head);
 }
 
 static void print_remedy(const char *text, FILE *out)
 {
-    _cleanup_free_ char *sentence = xstrdup(text);
+    _cleanup_free_ char *sentence = text_escaped(bytes_str(text));
 
     sentence[0] = (char)toupper((unsigned char)sentence[0]);
     for (struct bytes rest = bytes_str(sentence); rest.len > 0;) {
@@ -277,36 +110,147 @@ static void print_remedy(const char *text, FILE *out)
     }
 }
 
-static void print_place(const json_t *message, const char *field, FILE *out)
+void site_message_print(const struct site_message *m, FILE *out)
 {
-    static const char *const numbers[] = {"line", "column"};
+    const bool has_remedy_below = isatty(fileno(out)) == 1 && m->source.line != 0;
+    _cleanup_free_ char *head = head_of(m, has_remedy_below ? nullptr : remedy_of(m));
 
-    text_printf(out, "%s", v3_text(message, field));
-    for (size_t i = 0; i < ARRAY_SIZE(numbers) && field_count(message, numbers[i]) != 0; i++) {
-        (void)fprintf(out, ":%lld", (long long)field_count(message, numbers[i]));
+    if (m->is_repeated) {
+        return;
     }
-    (void)fputs(": ", out);
+    (void)fflush(stdout);
+    text_printf(out, "%s\n", head);
+    for (size_t i = 0; i < m->source.n_quoted; i++) {
+        text_printf(out, "%5u | %s\n", m->source.quoted[i].number, m->source.quoted[i].text);
+    }
+    if (has_remedy_below && remedy_of(m) != nullptr) {
+        print_remedy(remedy_of(m), out);
+    }
 }
 
-void site_message_print(const json_t *message, FILE *out)
-{
-    const bool is_terminal = isatty(fileno(out)) == 1,
-               has_place = field_count(message, "line") != 0;
-    const char *text = v3_text(message, "text"), *number;
-    const size_t len = is_terminal && has_place ? length_of_cause(text) : strlen(text);
-    const json_t *line;
+/* ---- JSON ---- */
 
-    (void)fflush(stdout);
-    if (has_place) {
-        print_place(message, "file", out);
+static void set_escaped(json_t *json, const char *name, const char *text)
+{
+    if (text != nullptr) {
+        _cleanup_free_ char *escaped = text_escaped(bytes_str(text));
+
+        field_set_text(json, name, escaped);
     }
-    (void)fprintf(out, "%s: ", v3_text(message, "severity"));
-    text_printf(out, "%.*s\n", (int)len, text);
-    json_object_foreach(json_object_get(message, "source"), number, line)
-    {
-        text_printf(out, "%5s | %s\n", number, json_string_value(line));
+}
+
+static json_t *source_json(const struct source_lines *source)
+{
+    json_t *json = json_object();
+
+    for (size_t i = 0; i < source->n_quoted; i++) {
+        _cleanup_free_ char *number = xasprintf("%u", source->quoted[i].number);
+
+        field_set_text(json, number, source->quoted[i].text);
     }
-    if (text[len] != '\0') {
-        print_remedy(text + len + 2, out);
+    return json;
+}
+
+static json_t *message_json(const struct site_message *m)
+{
+    _cleanup_free_ char *body = body_of(m, remedy_of(m));
+    json_t *json = json_object();
+
+    if (m->file != nullptr) {
+        set_escaped(json, "file", m->file);
+        set_escaped(json, "path", m->found.at.file);
     }
+    if (m->source.line != 0) {
+        field_set_count(json, "line", m->source.line);
+        field_set_count(json, "column", m->found.at.column);
+        (void)json_object_set_new(json, "source", source_json(&m->source));
+    }
+    field_set_text(json, "text", body);
+    field_set_text(json, "severity", severity_names[m->severity]);
+    field_set_text(json, "kind", diagnostic_kind_names[m->found.kind]);
+    set_escaped(json, "cause", m->found.cause);
+    set_escaped(json, "remedy", remedy_of(m));
+    if (m->clusters != nullptr) {
+        (void)json_object_set(json, "clusters", m->clusters);
+    }
+    return json;
+}
+
+/* ---- lists ---- */
+
+/* Notes the text, and returns whether it is new. */
+static bool note_text(
+    struct site_messages *list, enum site_severity severity, const struct diagnostic *d)
+{
+    _cleanup_free_ char *text = take_escaped(diagnostic_text(d));
+    const size_t n_before = list->texts[severity].n;
+
+    return name_set_add(&list->texts[severity], text) == n_before;
+}
+
+static const struct site_message *append(struct site_messages *list, struct site_message m_consume)
+{
+    _cleanup_free_ char *look = head_of(&m_consume, remedy_of(&m_consume));
+
+    m_consume.is_repeated = name_set_has(&list->looks, look);
+    (void)name_set_add(&list->looks, look);
+    LIST_ADD(list->all, list->n) = m_consume;
+    return &list->all[list->n - 1];
+}
+
+const struct site_message *site_messages_add(struct site_messages *list,
+    const struct site_sources *from, enum site_severity severity, const struct diagnostic *d)
+{
+    if (!note_text(list, severity, d)) {
+        return nullptr;
+    }
+    return append(list, message_make(from, severity, d));
+}
+
+void site_messages_move(struct site_messages *list, struct site_message *m)
+{
+    if (note_text(list, m->severity, &m->found)) {
+        (void)append(list, *m);
+        *m = (struct site_message){.severity = m->severity};
+    }
+}
+
+size_t site_messages_count(const struct site_messages *list, enum site_severity severity)
+{
+    return list->texts[severity].n;
+}
+
+json_t *site_messages_texts(const struct site_messages *list, enum site_severity severity)
+{
+    json_t *texts = json_array();
+
+    for (size_t i = 0; i < list->texts[severity].n; i++) {
+        (void)json_array_append_new(texts, text_json(list->texts[severity].items[i]));
+    }
+    return texts;
+}
+
+json_t *site_messages_json(const struct site_messages *list)
+{
+    json_t *all = json_array();
+
+    for (size_t i = 0; i < list->n; i++) {
+        if (!list->all[i].is_repeated) {
+            (void)json_array_append_new(all, message_json(&list->all[i]));
+        }
+    }
+    return all;
+}
+
+void site_messages_deinit(struct site_messages *list)
+{
+    for (size_t i = 0; i < list->n; i++) {
+        message_deinit(&list->all[i]);
+    }
+    free(list->all);
+    for (size_t i = 0; i < SITE_SEVERITIES; i++) {
+        name_set_deinit(&list->texts[i]);
+    }
+    name_set_deinit(&list->looks);
+    *list = (struct site_messages){};
 }

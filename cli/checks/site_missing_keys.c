@@ -7,8 +7,8 @@
 #include "survey.h"
 
 struct search {
-    struct template_place at;
-    const char *error, *prefix;
+    struct source_place at;
+    const char *missing, *prefix;
     char *key; /* owned; NULL until it is found */
 };
 
@@ -16,15 +16,11 @@ static void on_read(void *data, const struct template_read *read)
 {
     struct search *x = data;
     const bool is_there = read->at.line == x->at.line && strcmp(read->at.file, x->at.file) == 0;
-    _cleanup_free_ char *ending = NULL;
-    const char *found;
 
     if (x->key != NULL || !is_there || !read->is_required || read->pattern == NULL) {
         return;
     }
-    ending = xasprintf(": %s", read->pattern);
-    found = strstr(x->error, ending);
-    if (found != NULL && found[strlen(ending)] == '\0') {
+    if (x->missing != NULL && strcmp(read->pattern, x->missing) == 0) {
         x->key = xasprintf("%s%s", x->prefix, read->pattern);
     }
 }
@@ -85,10 +81,9 @@ static const struct tree_entry *find_nearest(const struct site *s, const char *k
     return nearest;
 }
 
-char *site_advise_on_missing_key(
-    const struct site *s, const char *file, unsigned line, const char *error)
+char *site_advise_on_missing_key(const struct site *s, const struct diagnostic *d)
 {
-    struct search x = {{file, line}, .error = error};
+    struct search x = {.at = d->at, .missing = d->subject};
     _cleanup_free_ char *key = NULL;
     const struct tree_entry *nearest;
     const char *setting;

@@ -374,41 +374,38 @@ static char *find_meant(struct typos *t, const struct tree_entry *e)
     return nested != NULL ? xstrdup((const char *)nested->value.data) : find_read_name(t, e);
 }
 
-static bool check_value(struct typos *t, const struct tree_entry *e, struct strbuf *out)
+static bool check_value(struct typos *t, const struct tree_entry *e, struct diagnostics *out)
 {
     const struct bytes setting = layered_key_parse(e->key).setting;
+    const char *name = (const char *)setting.data;
     const bool is_shared = setting.len == e->key.len;
+    const bool is_outside = !is_shared && t->scopes.n > 0 && !is_covered(&t->scopes, setting);
+    const struct source_place at = AT_LINE(e->source, e->line);
     _cleanup_free_ char *meant = find_meant(t, e);
+    _cleanup_free_ char *guess = meant != NULL ? xasprintf("; did you mean %s?", meant) : NULL;
 
-    if (!is_shared && t->scopes.n > 0 && !is_covered(&t->scopes, setting)) {
-        strbuf_printf(out,
-            "%s:%u: no service reads %s; nest it as in values.yaml, or add it to 'keys'", e->source,
-            e->line, (const char *)setting.data);
+    if (is_outside) {
+        (void)diagnostics_add(out, at,
+            "no service reads %s; nest it as in values.yaml, or add it to 'keys'%s", name,
+            guess != NULL ? guess : "");
     } else if (meant != NULL) {
-        strbuf_printf(
-            out, "%s:%u: no template reads %s", e->source, e->line, (const char *)setting.data);
-    } else {
-        return false;
+        (void)diagnostics_add(out, at, "no template reads %s; did you mean %s?", name, meant);
     }
-    if (meant != NULL) {
-        strbuf_printf(out, "; did you mean %s?", meant);
-    }
-    strbuf_append_char(out, '\n');
-    return true;
+    return is_outside || meant != NULL;
 }
 
-void site_find_typos(const struct site *s, struct strbuf *ret_lines)
+void site_find_typos(const struct site *s, struct diagnostics *out)
 {
     _cleanup_(typos_deinit) struct typos t = {.site = s};
     size_t n = 0;
 
     survey_site(&t);
     for (size_t i = 0; i < s->values.n && n < WARNINGS_MAX; i++) {
-        n += check_value(&t, &s->values.entries[i], ret_lines);
+        n += check_value(&t, &s->values.entries[i], out);
     }
     for (size_t i = 0; i < s->shapes.n && n < WARNINGS_MAX; i++) {
         if (shape_of(&s->shapes.entries[i]).kind == SHAPE_BARE_LIST) {
-            n += check_value(&t, &s->shapes.entries[i], ret_lines);
+            n += check_value(&t, &s->shapes.entries[i], out);
         }
     }
 }

@@ -29,26 +29,23 @@ static int find_comment(const struct site *s, const char *path)
     return 0;
 }
 
-/* "FILE:LINE", the caller's; or NULL if the user has decided. */
-static char *find_place(const struct site *s, const struct service *service)
+/* Returns the line of the comment in the service's file, or 0 if the user has decided. */
+static int find_line(const struct site *s, const struct service *service, const char *path)
 {
-    _cleanup_free_ char *path = xasprintf("%s/conf.d/%s.conf", service->group, service->name);
-    const int line = service_is_told(service) ? 0 : find_comment(s, path);
-
-    return line > 0 ? xasprintf("%s:%d", path, line) : NULL;
+    return service_is_told(service) ? 0 : find_comment(s, path);
 }
 
-void site_note_undecided(const struct site *s, struct strbuf *ret_lines)
+void site_note_undecided(const struct site *s, struct diagnostics *out)
 {
     for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
         for (size_t i = 0; i < g->config->n; i++) {
-            _cleanup_free_ char *place = find_place(s, g->config->services[i]);
+            _cleanup_free_ char *path = service_site_path(g->config->services[i]);
+            const int line = find_line(s, g->config->services[i], path);
 
-            if (place != NULL) {
-                strbuf_printf(ret_lines,
-                    "%s: nothing loads the files of this service. Write its reload, or delete this "
-                    "line if it needs none\n",
-                    place);
+            if (line > 0) {
+                diagnostic_set_remedy_sentence(diagnostics_add(out, AT_LINE(path, line),
+                                                   "nothing loads the files of this service"),
+                    "Write its reload, or delete this line if it needs none");
             }
         }
     }
@@ -82,14 +79,16 @@ json_t *site_find_undecided_changes(
     for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
         for (size_t i = 0; i < g->config->n; i++) {
             const struct service *service = g->config->services[i];
-            _cleanup_free_ char *place = find_place(s, service);
+            _cleanup_free_ char *path = service_site_path(service);
+            const int line = find_line(s, service, path);
             _cleanup_free_ char *name = xasprintf("%s/%s", g->name, service->name);
 
-            if (place != NULL && is_changed(g, service->name, last, writes)) {
+            if (line > 0 && is_changed(g, service->name, last, writes)) {
                 (void)json_object_set_new(all, name,
-                    json_sprintf("nothing loads its files. Write its reload at %s, or delete that "
-                                 "line if it needs none",
-                        place));
+                    json_sprintf(
+                        "nothing loads its files. Write its reload at %s:%d, or delete that "
+                        "line if it needs none",
+                        path, line));
             }
         }
     }

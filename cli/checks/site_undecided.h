@@ -7,7 +7,7 @@
 #define SITE_UNDECIDED_LINE "# reload = ?"
 
 /* Appends a line for each such service. */
-void site_note_undecided(const struct site *s, struct strbuf *ret_lines);
+void site_note_undecided(const struct site *s, struct diagnostics *out);
 /* {"GROUP/SERVICE": a sentence} for each such service that differs from the last version, or reads
  * a key in `writes`. The caller's. */
 json_t *site_find_undecided_changes(

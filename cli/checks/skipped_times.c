@@ -19,8 +19,7 @@ struct search {
     const struct site *last, *site;
     struct name_set *judged;  /* each calendar so far; systemd is asked only once */
     struct name_set *skipped; /* the judged calendars with a lost run */
-    void (*visit)(void *data, const char *cause);
-    void *data;
+    struct diagnostics *out;
 };
 
 static bool is_due_again_soon(const char *on_wall, int64_t due_ms)
@@ -84,11 +83,11 @@ static bool had_job(const struct site *last, const struct service *s, const stru
 
 static void report(struct search *x, const char *file, unsigned line, const struct service_job *job)
 {
-    _cleanup_free_ char *cause = xasprintf(
-        "%s:%u: daylight saving skips this time once a year, so the job %s would miss a run", file,
-        line, job->name);
+    struct diagnostic *d = diagnostics_add(x->out, AT_LINE(file, line),
+        "daylight saving skips this time once a year, so the job %s would miss a run", job->name);
 
-    x->visit(x->data, cause);
+    diagnostic_set_remedy_sentence(
+        d, "Choose a time outside that hour, such as 03:30, or a time in UTC");
 }
 
 /* `on` may name a key, which has a calendar in any layer. */
@@ -120,11 +119,10 @@ static void check_service(struct search *x, const struct service *s)
     }
 }
 
-void site_jobs_find_skipped(const struct site *last, const struct site *s,
-    void (*visit)(void *data, const char *cause), void *data)
+void site_jobs_find_skipped(const struct site *last, const struct site *s, struct diagnostics *out)
 {
     _cleanup_name_set_ struct name_set judged = {0}, skipped = {0};
-    struct search x = {last, s, &judged, &skipped, visit, data};
+    struct search x = {last, s, &judged, &skipped, out};
 
     for (const struct site_group *g = s->groups; g < s->groups + s->n_groups; g++) {
         for (size_t i = 0; i < g->config->n; i++) {

@@ -189,8 +189,9 @@ static int explain_absence(const struct host_files *files, const char *path, str
 
         for (size_t k = 0; k < s->n_files && failure != NULL; k++) {
             if (site_dest_matches(s->files[k].dest, path)) {
-                return err_set(reterr, -EINVAL, "%s renders only on the host: %s", s->name,
-                    (const char *)failure->value.data);
+                _cleanup_free_ char *why = diagnostic_text(&files->errors.all[failure->revision]);
+
+                return err_set(reterr, -EINVAL, "%s renders only on the host: %s", s->name, why);
             }
         }
     }

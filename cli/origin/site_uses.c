@@ -30,7 +30,7 @@ static bool overlaps(const char *pattern, const char *setting)
     return true;
 }
 
-static void add_use(struct search *x, struct template_place at, const char *pattern)
+static void add_use(struct search *x, struct source_place at, const char *pattern)
 {
     _cleanup_free_ char *whole = xasprintf("%s%s", x->prefix, pattern);
     _cleanup_free_ char *dest =
@@ -61,7 +61,7 @@ static void search_service(struct search *x, const struct service *s)
     _cleanup_free_ char *conf = xasprintf("%s/conf.d/%s.conf", s->group, s->name);
 
     for (const struct service_file *f = s->files; f < s->files + s->n_files; f++) {
-        const struct template_place section = {conf, (unsigned)f->line};
+        const struct source_place section = AT_LINE(conf, f->line);
 
         x->prefix = f->prefix;
         x->dest = f->tree != NULL ? f->tree_dest : f->dest;
@@ -95,7 +95,7 @@ json_t *site_uses_of_value(const struct site *s, const char *setting)
         x = (struct search){setting, "", NULL, x.rows};
         key_inference_add_paths(s->references[i].template, &paths);
         for (size_t k = 0; k < paths.n && value != NULL; k++) {
-            add_use(&x, (struct template_place){value->source, value->line}, paths.items[k]);
+            add_use(&x, AT_LINE(value->source, value->line), paths.items[k]);
         }
     }
     return x.rows;

@@ -12,21 +12,29 @@ json_t *site_freeze_key(void)
     return v3_keys(BYTES_LITERAL(SITE_FREEZE), (struct bytes){0});
 }
 
-int site_freeze_judge(struct bytes stored, struct err *reterr)
+char *site_freeze_describe(struct bytes stored)
 {
     _cleanup_arena_ struct arena memory = {0};
     _cleanup_free_ char *sentence = NULL, *shown = NULL;
     const struct operator_hold order = operator_hold_parse(&memory, stored);
 
     if (!operator_hold_is_active(&order, (int64_t)clock_wall_ms())) {
-        return 0;
+        return nullptr;
     }
     sentence = operator_hold_sentence(&order);
     shown = text_escaped(bytes_str(sentence));
+    return xasprintf("the site is frozen %s", shown);
+}
+
+int site_freeze_judge(struct bytes stored, struct err *reterr)
+{
+    _cleanup_free_ char *freeze = site_freeze_describe(stored);
+
+    if (freeze == nullptr) {
+        return 0;
+    }
     return err_set(reterr, CMD_SAID_NO,
-        "the site is frozen %s\nNothing is written. Add --ignore-freeze, or run: decree site "
-        "unfreeze",
-        shown);
+        "%s\nNothing is written. Add --ignore-freeze, or run: decree site unfreeze", freeze);
 }
 
 int site_freeze_check(struct rpc *rpc, struct err *reterr)

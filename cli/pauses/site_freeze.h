@@ -11,5 +11,7 @@ json_t *site_freeze_key(void);
 int site_freeze_check(struct rpc *rpc, struct err *reterr);
 /* The same for a value of SITE_FREEZE, which may be empty. */
 int site_freeze_judge(struct bytes stored, struct err *reterr);
+/* Returns "the site is frozen by …", which the caller frees; or nullptr without a freeze. */
+char *site_freeze_describe(struct bytes stored);
 
 #endif

@@ -114,26 +114,31 @@ void failed_checks_print(const json_t *rows)
     print_with_title(rows, "");
 }
 
-static void append_warnings(const json_t *row, const struct str_list *hosts, struct strbuf *out)
+static void append_warnings(
+    const json_t *row, const struct str_list *hosts, struct diagnostics *out)
 {
     _cleanup_free_ char *names = names_shorten(hosts->items, hosts->n);
-    _cleanup_free_ char *service = text_escaped(bytes_str(v3_text(row, "service")));
+    _cleanup_free_ char *scope = xasprintf("on %s", names);
+    const char *service = v3_text(row, "service");
     struct bytes rest = bytes_str(v3_text(row, "output"));
 
     if (rest.len == 0) {
-        strbuf_printf(out,
-            "the check of %s has new warnings; decree why --plan HOST %s shows them (on %s)\n",
-            service, service, names);
+        struct diagnostic *d = diagnostics_add(out, NOWHERE,
+            "the check of %s has new warnings; decree why --plan HOST %s shows them", service,
+            service);
+
+        diagnostic_set(&d->scope, scope);
     }
     for (int n = 0; n < LINES_MAX && rest.len > 0; n++) {
         const struct bytes line = bytes_cut(&rest, '\n');
+        struct diagnostic *d = diagnostics_add(out, NOWHERE, "the check of %s says: %.*s", service,
+            (int)line.len, (const char *)line.data);
 
-        strbuf_printf(out, "the check of %s says: %.*s (on %s)\n", service, (int)line.len,
-            (const char *)line.data, names);
+        diagnostic_set(&d->scope, scope);
     }
 }
 
-void failed_checks_as_warnings(const json_t *rows, struct strbuf *out)
+void failed_checks_as_warnings(const json_t *rows, struct diagnostics *out)
 {
     _cleanup_name_map_ struct name_map hosts = {0};
 

@@ -14,8 +14,8 @@ json_t *failed_checks_list_warned(const struct plan_answers *answers);
 void failed_checks_fetch(struct rpc *rpc, const struct fleet *fleet, json_t *rows);
 /* Prints equal outputs once. */
 void failed_checks_print(const json_t *rows);
-/* Appends a line for each line of the outputs, with its service and its hosts. */
-void failed_checks_as_warnings(const json_t *rows, struct strbuf *out);
+/* Appends a warning for each line of the outputs, with its service and its hosts. */
+void failed_checks_as_warnings(const json_t *rows, struct diagnostics *out);
 
 /* A dry run has no entry in the log of the site, so this notes its rows for `decree why`. Call it
  * before they have outputs. */

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "clock.h"
+#include "diagnostic_map.h"
 #include "drift_rows.h"
 #include "hint.h"
 #include "overview.h"
@@ -251,25 +252,31 @@ json_t *plan_answers_json(const struct plan_answers *a)
     return all;
 }
 
-void plan_answers_warnings(const struct plan_answers *a, struct strbuf *out)
+void plan_answers_warnings(const struct plan_answers *a, struct diagnostics *out)
 {
-    _cleanup_name_map_ struct name_map all = {0};
+    _cleanup_diagnostic_map_ struct diagnostic_map all = {};
 
     for (const struct plan_host *h = a->hosts; h < a->hosts + a->n; h++) {
         for (const struct plan_line *l = h->answer.lines; l < h->answer.lines + h->answer.n_lines;
             l++) {
             for (size_t i = 0; i < l->warnings.n; i++) {
-                _cleanup_free_ char *line = text_escaped(bytes_make(
-                    l->warnings.items[i], strnlen(l->warnings.items[i], NOTE_BYTES_MAX)));
-
-                name_map_add(&all, line, h->name);
+                diagnostic_map_add(&all, &l->warnings.all[i], h->name);
             }
         }
     }
-    for (size_t i = 0; i < all.keys.n; i++) {
-        _cleanup_free_ char *names = names_shorten(all.lists[i].items, all.lists[i].n);
+    diagnostic_map_list(&all, "on ", out);
+}
 
-        strbuf_printf(out, "%s (on %s)\n", all.keys.items[i], names);
+void plan_answers_print_warnings(const struct plan_answers *a)
+{
+    _cleanup_diagnostics_ struct diagnostics warnings = {};
+
+    plan_answers_warnings(a, &warnings);
+    for (size_t i = 0; i < warnings.n; i++) {
+        _cleanup_free_ char *text = diagnostic_text(&warnings.all[i]);
+        _cleanup_free_ char *escaped = text_escaped(bytes_str(text));
+
+        (void)printf("warning: %s\n", escaped);
     }
 }
 

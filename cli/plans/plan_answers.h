@@ -49,8 +49,10 @@ void plan_answers_refuse_working(struct plan_answers *a);
 size_t plan_answers_count_against(const struct plan_answers *a);
 /* {HOST: [LINE]}, the caller's. */
 json_t *plan_answers_json(const struct plan_answers *a);
-/* Appends each warning once, as a line with its hosts. */
-void plan_answers_warnings(const struct plan_answers *a, struct strbuf *out);
+/* Appends each warning once, with its hosts. */
+void plan_answers_warnings(const struct plan_answers *a, struct diagnostics *out);
+/* Prints the same, without source lines. */
+void plan_answers_print_warnings(const struct plan_answers *a);
 
 /* A path or a command may have the name of its host. Returns the text with {{.host}} for each whole
  * word that is this name, so that hosts can be compared. The caller frees it. */

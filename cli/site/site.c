@@ -59,10 +59,10 @@ static void forget_meaning(struct site *s)
     free(s->mark_lines);
     strbuf_deinit(&s->marks);
     strbuf_deinit(&s->unsigned_scopes);
-    strbuf_deinit(&s->faults);
-    strbuf_deinit(&s->warnings);
-    strbuf_deinit(&s->notes);
-    strbuf_deinit(&s->typos);
+    diagnostics_deinit(&s->faults);
+    diagnostics_deinit(&s->warnings);
+    diagnostics_deinit(&s->notes);
+    diagnostics_deinit(&s->typos);
     *s = (struct site){.files = s->files,
         .without_keys = s->without_keys,
         .secrets = s->secrets,
@@ -77,7 +77,7 @@ void site_deinit(struct site *s)
     tree_deinit(&s->files);
     tree_deinit(&s->without_keys);
     shaped_deinit(&s->secrets);
-    strbuf_deinit(&s->strays);
+    diagnostics_deinit(&s->strays);
     arena_deinit(&s->signers_memory);
 }
 
@@ -255,15 +255,6 @@ struct digest_id site_digest(struct bytes packed)
     return digest_id(&digest);
 }
 
-bool site_has_warning_at(const struct site *s, const char *line)
-{
-    const struct bytes all = strbuf_bytes(&s->warnings), text = bytes_str(line);
-
-    return bytes_find(all,
-               bytes_make(line, MIN(bytes_find(text, BYTES_LITERAL(": "), 0) + 2, text.len)),
-               0) < all.len;
-}
-
 bool site_is_copy(const char *path)
 {
     _cleanup_free_ char *shared = site_shared_path(path);
@@ -387,9 +378,10 @@ static void add_service(struct site *s, struct site_group *g, const struct servi
     rc |= json_object_set_new(g->keys, service->name, keys);
     rc |= json_object_set_new(g->digests, service->name, json_integer(service->templates_digest));
     if (rc != 0) {
-        strbuf_printf(&s->faults,
-            "%s/conf.d/%s.conf: its name, a key or a dest is not UTF-8; save it so\n", g->name,
-            service->name);
+        _cleanup_free_ char *conf = service_site_path(service);
+
+        (void)diagnostics_add(
+            &s->faults, AT_FILE(conf), "its name, a key or a dest is not UTF-8; save it so");
     }
 }
 
@@ -407,11 +399,9 @@ static int load_services(struct site *s, struct site_group *g, struct err *reter
         add_service(s, g, c->services[i]);
     }
     for (size_t i = 0; i < c->n_faults; i++) {
-        strbuf_printf(&s->faults, "%s\n", c->faults[i].text);
+        (void)diagnostics_add_copy(&s->faults, &c->faults[i].parts);
     }
-    for (size_t i = 0; i < c->n_warnings; i++) {
-        strbuf_printf(&s->warnings, "%s\n", c->warnings[i]);
-    }
+    diagnostics_add_all(&s->warnings, &c->warnings);
     return 0;
 }
 
@@ -557,8 +547,8 @@ int site_parse(struct site *s, struct err *reterr)
         rc = site_values_parse(s, reterr);
     }
     if (rc != 0) { /* the services have got no keys yet */
-        strbuf_clear(&s->faults);
-        strbuf_clear(&s->warnings);
+        diagnostics_deinit(&s->faults);
+        diagnostics_deinit(&s->warnings);
         return rc;
     }
     site_references_parse(s);
@@ -573,10 +563,12 @@ static int check_copies(const struct service *s, struct err *reterr)
     for (const struct service_file *f = s->files; f < s->files + s->n_files; f++) {
         bytes += f->kind == FILE_COPY ? f->copy->len + strlen(f->dest) : 0;
         if (bytes > SITE_COPIES_BYTES_MAX) {
-            return err_set(reterr, -EINVAL,
-                "%s/conf.d/%s.conf:%d: the copies and trees of a service have at most %d MiB, and "
+            _cleanup_free_ char *conf = service_site_path(s);
+
+            return err_at(reterr, -EINVAL, AT_LINE(conf, f->line),
+                "the copies and trees of a service have at most %d MiB, and "
                 "each dest counts; use link for further names of a file, or split the service",
-                s->group, s->name, f->line, SITE_COPIES_BYTES_MAX >> 20);
+                SITE_COPIES_BYTES_MAX >> 20);
         }
     }
     return 0;

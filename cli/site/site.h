@@ -6,6 +6,7 @@
 #include <jansson.h>
 
 #include "amount.h"
+#include "diagnostic.h"
 #include "digest.h"
 #include "err.h"
 #include "named_lines.h"
@@ -67,7 +68,8 @@ static inline void shaped_deinit(struct shaped *s)
 /* A value with !template. */
 struct site_reference {
     const char *key;           /* owned, as is the template */
-    struct template *template; /* its name has the place and the key */
+    struct template *template; /* named after the key without its layer */
+    struct source_place at;    /* of the value; its file is owned */
 };
 
 struct site_group {
@@ -114,10 +116,10 @@ struct site {
     struct packed rest; /* with large_files: the files outside the bundles */
     struct site_group *groups;
     size_t n_groups;
-    struct strbuf notes;  /* of site_lint: advice that fails no --strict */
-    struct strbuf typos;  /* of site_lint: its warnings about unread values */
-    struct strbuf strays; /* warnings about files of the directory; site_parse keeps them */
-    struct strbuf faults, warnings; /* lines about services and templates */
+    struct diagnostics notes;  /* of site_lint: advice that fails no --strict */
+    struct diagnostics typos;  /* of site_lint: its warnings about unread values */
+    struct diagnostics strays; /* warnings about files of the directory; site_parse keeps them */
+    struct diagnostics faults, warnings; /* about services and templates */
 };
 
 void site_deinit(struct site *s);
@@ -170,8 +172,6 @@ bool site_is_copy(const char *path);
 char *site_shared_path(const char *path);
 /* Appends the paths that the copies and trees of a file in conf.d name. */
 void site_list_sources(const struct tree_entry *conf, json_t *ret);
-/* Whether a warning begins with the same "FILE:LINE:". */
-bool site_has_warning_at(const struct site *s, const char *line);
 
 /* ---- site_conf.c ---- */
 
@@ -197,12 +197,12 @@ void site_drop_inferred_lines(const struct tree_entry *file, struct strbuf *out)
 /* Adds to `warnings`, and to `faults` for a value that no URL may take. */
 void site_lint(struct site *s);
 /* After site_set_secrets: appends the warnings that concern the secrets. */
-void site_lint_secrets(const struct site *s, const struct tree *supplied, struct strbuf *ret_lines);
+void site_lint_secrets(const struct site *s, const struct tree *supplied, struct diagnostics *out);
 
 /* ---- site_typos.c ---- */
 
-/* Appends a line for each value that misses the name which a template reads. */
-void site_find_typos(const struct site *s, struct strbuf *ret_lines);
+/* Appends a warning for each value that misses the name which a template reads. */
+void site_find_typos(const struct site *s, struct diagnostics *out);
 
 /* ---- site_braces.c ---- */
 
@@ -245,12 +245,8 @@ int site_check_secrets(
  */
 void site_find_hidden_secrets(const struct site *s,
     void (*visit)(void *data, const struct tree_entry *value, const char *secret), void *data);
-/* The message for such a value, the caller's. */
-char *site_describe_placeholder(const struct tree_entry *value, const char *secret);
-#define SITE_PLACEHOLDER_REMEDY                                                                    \
-    "Remove the value, or move it into " SITE_DEFAULTS_DIRECTORY                                   \
-    "/. A group's own secret belongs "                                                             \
-    "below /_group/GROUP/ in --secrets"
+/* Returns the message for such a value, with its remedy. The caller owns it. */
+struct diagnostic site_describe_placeholder(const struct tree_entry *value, const char *secret);
 /* Whether both keys are the same setting, and some hosts get the first in place of the second. */
 bool site_key_hides(struct bytes key, struct bytes secret);
 /* Refuses a mark that marks nothing, is not among the known marks, and narrowly misses a value. */
@@ -326,6 +322,6 @@ int site_undo(struct site_history h, struct bytes marks, struct site *ret, struc
 /* Copies the services that only `last` has into s, with the templates and values that they may
  * need. Appends "GROUP/SERVICE" for each to the array. pruned: such names, which it leaves out. */
 int site_keep_services(struct site *s, const struct site *last, struct texts pruned,
-    json_t *ret_kept, struct strbuf *ret_warnings, struct err *reterr);
+    json_t *ret_kept, struct diagnostics *ret_warnings, struct err *reterr);
 
 #endif

@@ -201,8 +201,8 @@ static int read_file(struct reading *r, const FTSENT *e, const char *path, struc
         if (rule->use == USE_MENTION && r->mentions++ < MENTIONS_MAX) {
             text_printf(stderr, "decree: %s is not part of the site\n", e->fts_path);
         } else if (rule->use == USE_WARN && r->mentions++ < MENTIONS_MAX) {
-            strbuf_printf(
-                &r->site->strays, "%s: this is not part of the site; %s\n", path, rule->remedy);
+            (void)diagnostics_add(
+                &r->site->strays, AT_FILE(path), "this is not part of the site; %s", rule->remedy);
         }
         return 0;
     }

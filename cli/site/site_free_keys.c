@@ -78,12 +78,12 @@ static void note_file(struct site *s, const struct service *service, const struc
         source = BYTES_LITERAL("tags and metadata of the catalog");
     }
     if (source.len > 0 && f->kind == FILE_TEMPLATE) {
-        strbuf_printf(&s->notes,
-            "%s/conf.d/%s.conf:%d: this section can read %.*s, which no signature covers. So the "
-            "store "
-            "can write any text into its file; make sure that no program takes that text as a "
-            "directive\n",
-            service->group, service->name, f->line, (int)source.len, (const char *)source.data);
+        _cleanup_free_ char *conf = service_site_path(service);
+
+        (void)diagnostics_add(&s->notes, AT_LINE(conf, f->line),
+            "this section can read %.*s, which no signature covers. So the store can write any "
+            "text into its file; make sure that no program takes that text as a directive",
+            (int)source.len, (const char *)source.data);
     }
 }
 

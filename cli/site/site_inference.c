@@ -232,7 +232,7 @@ int site_narrow_keys(struct site *s, struct bytes further_marks, struct err *ret
     strbuf_append_bytes(&all, strbuf_bytes(&s->marks));
     strbuf_append_bytes(&all, further_marks);
     marks = strbuf_bytes(&all);
-    for (size_t i = 0; i < s->files.n && s->faults.len == 0; i++) {
+    for (size_t i = 0; i < s->files.n && s->faults.n == 0; i++) {
         const struct tree_entry *file = &s->files.entries[i];
         _cleanup_strbuf_ struct strbuf text = {0};
 
@@ -247,7 +247,7 @@ int site_narrow_keys(struct site *s, struct bytes further_marks, struct err *ret
         return 0;
     }
     r = site_infer_keys(s, marks, reterr);
-    if (r != 0 || s->faults.len == 0) {
+    if (r != 0 || s->faults.n == 0) {
         return r;
     }
     /* Somebody has edited an exported service, which now needs its keys as they stand. */

@@ -116,7 +116,7 @@ static void keep_group(struct keeping *k, const struct site_group *g, json_t *re
 }
 
 /* Somebody may have deleted these values to take them off the hosts. */
-static void name_read_values(const struct keeping *k, const json_t *kept, struct strbuf *out)
+static void name_read_values(const struct keeping *k, const json_t *kept, struct diagnostics *out)
 {
     size_t n = 0;
 
@@ -126,12 +126,12 @@ static void name_read_values(const struct keeping *k, const json_t *kept, struct
             const char *reader = site_group_reader(g, e->key);
 
             if (reader != NULL) {
-                strbuf_printf(out,
-                    "%s: the deleted value %s stays, and %s/%s still gets it, because services "
+                (void)diagnostics_add(out, AT_FILE(e->source),
+                    "the deleted value %s stays, and %s/%s still gets it, because services "
                     "such "
                     "as %s have only left the directory; add --prune to remove them with their "
-                    "values\n",
-                    e->source, (const char *)e->key.data, g->name, reader,
+                    "values",
+                    (const char *)e->key.data, g->name, reader,
                     json_string_value(json_array_get(kept, 0)));
                 n++;
                 break;
@@ -141,7 +141,7 @@ static void name_read_values(const struct keeping *k, const json_t *kept, struct
 }
 
 int site_keep_services(struct site *s, const struct site *last, struct texts pruned,
-    json_t *ret_kept, struct strbuf *ret_warnings, struct err *reterr)
+    json_t *ret_kept, struct diagnostics *ret_warnings, struct err *reterr)
 {
     _cleanup_(keeping_deinit) struct keeping k = {.s = s, .last = last, .pruned = pruned};
 

@@ -13,12 +13,14 @@
 struct surveying {
     struct site *s;
     struct bytes key;
+    struct source_place at;
 };
 
 void site_references_deinit(struct site *s)
 {
     for (size_t i = 0; i < s->n_references; i++) {
         free((char *)s->references[i].key);
+        free((char *)s->references[i].at.file);
         (void)template_free(s->references[i].template);
     }
     free(s->references);
@@ -68,33 +70,32 @@ static void note_listed(void *data, const struct template_read *read)
     }
 }
 
-static void refuse_field(void *data, struct template_place at, struct bytes name)
+static void refuse_field(void *data, struct source_place at, struct bytes name)
 {
     const struct surveying *x = data;
 
     if (!bytes_is(name, "host")) {
-        strbuf_printf(&x->s->faults,
-            "%s: a value has no .%.*s; for another value write value \"/path/%.*s\"\n", at.file,
+        (void)diagnostics_add(&x->s->faults, x->at,
+            "%s: a value has no .%.*s; for another value write value \"/path/%.*s\"", at.file,
             (int)name.len, (const char *)name.data, (int)name.len, (const char *)name.data);
     }
 }
 
 static void add_reference(struct site *s, const struct tree_entry *value)
 {
-    _cleanup_free_ char *name = xasprintf("%s:%u: %s", value->source, value->line,
-        (const char *)layered_key_parse(value->key).setting.data);
+    const char *name = (const char *)layered_key_parse(value->key).setting.data;
     _cleanup_err_ struct err e = {0};
-    struct surveying x = {s, value->key};
+    struct surveying x = {s, value->key, AT_LINE(value->source, value->line)};
     struct template *t;
 
     if (template_parse_value(name, value->value, &t, &e) < 0) {
-        strbuf_printf(&s->faults, "%s\n", e.text);
+        diagnostic_relocate(diagnostics_add_copy(&s->faults, e.parts), x.at);
         return;
     }
     template_survey(
         t, &(struct template_survey){.data = &x, .on_read = note_listed, .on_field = refuse_field});
-    LIST_ADD(s->references, s->n_references) =
-        (struct site_reference){xstrdup((const char *)value->key.data), t};
+    LIST_ADD(s->references, s->n_references) = (struct site_reference){
+        xstrdup((const char *)value->key.data), t, AT_LINE(xstrdup(value->source), value->line)};
 }
 
 static void add_references(

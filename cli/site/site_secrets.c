@@ -178,10 +178,15 @@ bool site_key_hides(struct bytes key, struct bytes secret)
     return bytes_eq(a.setting, b.setting) && comes_first(a, b) && !is_same_layer(a, b);
 }
 
-char *site_describe_placeholder(const struct tree_entry *value, const char *secret)
+struct diagnostic site_describe_placeholder(const struct tree_entry *value, const char *secret)
 {
-    return xasprintf("%s:%u: this value hides the secret %s, so its hosts do not get the secret",
-        value->source, value->line, secret);
+    struct diagnostic d = diagnostic_make(AT_LINE(value->source, value->line),
+        "this value hides the secret %s, so its hosts do not get the secret", secret);
+
+    diagnostic_set_remedy_sentence(&d,
+        "Remove the value, or move it into " SITE_DEFAULTS_DIRECTORY
+        "/. A group's own secret belongs below /_group/GROUP/ in --secrets");
+    return d;
 }
 
 void site_find_hidden_secrets(const struct site *s,

@@ -175,10 +175,10 @@ static int by_key_and_place(const void *a, const void *b)
 
 static int refuse_twice(const struct tree_entry *a, const struct tree_entry *b, struct err *reterr)
 {
-    (void)text_refuse_key(reterr, layered_key_parse(a->key).setting, "keep only one of both");
-    err_prefix(reterr, "%s:%u has the same name", b->source, b->line);
-    err_locate(reterr, AT_LINE(a->source, a->line));
-    return -EINVAL;
+    _cleanup_free_ char *name = text_escaped(layered_key_parse(a->key).setting);
+
+    return err_at(reterr, -EINVAL, AT_LINE(a->source, a->line),
+        "%s:%u has the name \"%s\" too; keep only one of both", b->source, b->line, name);
 }
 
 /* Sorts the entries. Of two equal maps, the map with keys stays. */

@@ -4,6 +4,7 @@
 
 #include "host_call.h"
 #include "operator_hold.h"
+#include "plan_answer.h"
 #include "plan_question.h"
 #include "version_proof.h"
 #include "version_record.h"
@@ -47,6 +48,29 @@ static void check_report(struct arena *a, struct bytes text)
     json_decref(apply_report_json(&merged));
 }
 
+static void check_diagnostic(const struct diagnostic *d)
+{
+    decree_assert(d->cause != nullptr && d->kind < DIAGNOSTIC_KINDS);
+    decree_assert((d->at.file != nullptr) == (d->at.line != 0));
+    free(diagnostic_text(d));
+}
+
+static void check_plan_answer(struct bytes text)
+{
+    _cleanup_(plan_answer_deinit) struct plan_answer answer = plan_answer_parse(text);
+
+    for (const struct plan_line *line = answer.lines; line < answer.lines + answer.n_lines;
+        line++) {
+        for (size_t i = 0; i < line->warnings.n; i++) {
+            check_diagnostic(&line->warnings.all[i]);
+        }
+        if (line->error.at.line != 0) {
+            check_diagnostic(&line->error);
+        }
+        json_decref(plan_line_json(line, "a"));
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const struct bytes text = bytes_make(data, size);
@@ -60,6 +84,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     CHECK_ROUND_TRIP(struct version_proof, version_proof_parse, version_proof_format, 1);
     CHECK_ROUND_TRIP(struct operator_hold, operator_hold_parse, operator_hold_format);
     check_report(&memory, text);
+    check_plan_answer(text);
     check_waves(&memory, text);
     return 0;
 }

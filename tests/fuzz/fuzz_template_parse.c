@@ -4,7 +4,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void ignore_warning(void *data _unused_, const char *text _unused_) {}
+static void ignore_warning(void *data _unused_, const struct diagnostic *warning _unused_) {}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -70,8 +70,8 @@ static const struct version *make_version(struct world *w)
     add_file(&s, "web/templates/a",
         "{{getv \"/web/a\"}} {{getv \"/web/pw\" \"none\"}} {{exists \"/web/debug\"}}|{{range gets "
         "\"/web/up/*\"}}{{.Key}}{{.Value}}{{end}}");
-    if (site_parse(&s, NULL) != 0 || s.faults.len > 0) {
-        decree_fatal("the site is wrong: %s", strbuf_cstr(&s.faults));
+    if (site_parse(&s, NULL) != 0 || s.faults.n > 0) {
+        decree_fatal("the site is wrong: %s", diagnostics_text(&s.faults));
     }
     sealed_add(&sealed, &secret);
     site_add_lists(&s, &sealed, BYTES_LITERAL(""), &v->keys);

@@ -27,11 +27,11 @@ static bool was_hidden(
 static void add_hidden(void *data, const struct tree_entry *value, const char *secret)
 {
     struct changeset *c = data;
-    _cleanup_free_ char *cause = site_describe_placeholder(value, secret);
+    _cleanup_diagnostic_ struct diagnostic d = site_describe_placeholder(value, secret);
 
     stops_add(c,
-        (struct stop){STOP_PLACEHOLDER, cause, SITE_PLACEHOLDER_REMEDY,
-            was_hidden(c, value, bytes_str(secret))});
+        (struct stop){
+            STOP_PLACEHOLDER, d.cause, d.remedy, was_hidden(c, value, bytes_str(secret)), d.at});
 }
 
 void placeholders_find_hidden(struct changeset *c)
@@ -51,10 +51,10 @@ void placeholders_check_write(struct changeset *c, struct key_change k)
         !is_supplied(tree_find(&c->store->last.secrets.values, k.key))) {
         return;
     }
-    cause = xasprintf("%s:%u: this value would replace the stored secret %s", k.after->source,
-        k.after->line, (const char *)k.key.data);
+    cause = xasprintf("this value would replace the stored secret %s", (const char *)k.key.data);
     stops_add(c,
         (struct stop){.kind = STOP_PLACEHOLDER,
+            .at = AT_LINE(k.after->source, k.after->line),
             .cause = cause,
             .remedy = "Remove the value, or move it into " SITE_DEFAULTS_DIRECTORY
                       "/. To give the secret up, leave it out of --secrets, and add --prune"});

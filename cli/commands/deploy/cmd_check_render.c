@@ -23,42 +23,15 @@
 
 /* ---- the result ---- */
 
-static json_t *names_of(json_t *object)
-{
-    json_t *ret = json_array(), *unused;
-    const char *name;
-
-    json_object_foreach(object, name, unused)
-    {
-        json_array_append_new(ret, json_string(name));
-    }
-    return ret;
-}
-
-/* Two services may share a broken template. Returns the array of the distinct messages. */
-static json_t *list_messages(const struct findings *f)
-{
-    json_t *const lines[SITE_SEVERITIES] = {f->mistakes, f->warnings, f->notes};
-    json_t *all = json_array(), *message;
-    const char *unused;
-
-    for (enum site_severity i = 0; i < SITE_SEVERITIES; i++) {
-        json_object_foreach(lines[i], unused, message)
-        {
-            (void)site_messages_add(all, i, message);
-        }
-    }
-    return all;
-}
-
 static void print_findings(const struct findings *f, FILE *notes)
 {
-    json_auto_t *messages = list_messages(f);
     const json_t *value;
     const char *line;
 
-    v3_for_each (message, messages) {
-        site_message_print(message, site_message_is(message, SITE_NOTE) ? notes : stderr);
+    for (size_t i = 0; i < f->messages.n; i++) {
+        const struct site_message *m = &f->messages.all[i];
+
+        site_message_print(m, m->severity == SITE_NOTE ? notes : stderr);
     }
     if (f->is_incomplete) {
         (void)fputs("The services were not checked.\n", stderr);
@@ -73,18 +46,21 @@ static void print_findings(const struct findings *f, FILE *notes)
 
 static int finish(struct cli *cli, const struct findings *f, bool is_strict, const char *done)
 {
-    const size_t n_mistakes = json_object_size(f->mistakes),
-                 n_warnings = json_object_size(f->warnings);
+    const size_t n_mistakes = site_messages_count(&f->messages, SITE_ERROR),
+                 n_warnings = site_messages_count(&f->messages, SITE_WARNING);
 
     if (cli->format != OUTPUT_JSON) {
         print_findings(f, stdout);
     }
     (void)cmd_say(cli,
-        json_pack("{s:o, s:o, s:O, s:I, s:o*, s:O*, s:o}", "mistakes", names_of(f->mistakes),
-            "warnings", names_of(f->warnings), "unknown", f->unknown, "files",
+        json_pack("{s:o, s:o, s:O, s:I, s:o*, s:O*, s:o}", "mistakes",
+            site_messages_texts(&f->messages, SITE_ERROR), "warnings",
+            site_messages_texts(&f->messages, SITE_WARNING), "unknown", f->unknown, "files",
             (json_int_t)f->n_files, "notes",
-            json_object_size(f->notes) > 0 ? names_of(f->notes) : NULL, "contents", f->contents,
-            "messages", list_messages(f)),
+            site_messages_count(&f->messages, SITE_NOTE) > 0
+                ? site_messages_texts(&f->messages, SITE_NOTE)
+                : NULL,
+            "contents", f->contents, "messages", site_messages_json(&f->messages)),
         "%zu file%s %s, with %zu mistake%s and %zu warning%s.\n", f->n_files,
         f->n_files == 1 ? "" : "s", done, n_mistakes, n_mistakes == 1 ? "" : "s", n_warnings,
         n_warnings == 1 ? "" : "s");
@@ -223,7 +199,7 @@ static int run_render(struct cli *cli, const struct args *args)
     }
     print_contents(cli, f.contents);
     print_findings(&f, stderr);
-    return json_object_size(f.mistakes) > 0 ? EXIT_USAGE : EXIT_DONE;
+    return site_messages_count(&f.messages, SITE_ERROR) > 0 ? EXIT_USAGE : EXIT_DONE;
 }
 
 static void append_diff(const json_t *row, struct strbuf *out)
@@ -274,23 +250,27 @@ static int diff_directories(struct cli *cli, const char *older, const struct sit
         site_diff_rendered(older, input, diffs, services);
 
     if (live != NULL && live->has_changes) {
-        findings_add(f.warnings,
-            BYTES_LITERAL("the live version differs from its commit, so an apply would also undo "
-                          "changes that this diff lacks"));
+        const struct diagnostic warning = {
+            .cause = "the live version differs from its commit, so an apply would also undo "
+                     "changes that this diff lacks"};
+
+        (void)site_messages_add(&f.messages, nullptr, SITE_WARNING, &warning);
     }
     if (cli->format == OUTPUT_JSON) {
         json_auto_t *all = json_pack("{s:O, s:O, s:o, s:o, s:O, s:I}", "diffs", diffs, "services",
-            services, "mistakes", names_of(f.mistakes), "warnings", names_of(f.warnings), "unknown",
-            f.unknown, "files", (json_int_t)f.n_files);
+            services, "mistakes", site_messages_texts(&f.messages, SITE_ERROR), "warnings",
+            site_messages_texts(&f.messages, SITE_WARNING), "unknown", f.unknown, "files",
+            (json_int_t)f.n_files);
 
         field_set_count(all, "version", live != NULL ? live->version : 0);
         field_set_text(all, "commit", live != NULL ? live->commit : NULL);
         cmd_print_json(all);
     } else {
-        print_diffs(diffs, services, json_object_size(f.mistakes) == 0 ? live : NULL);
+        print_diffs(
+            diffs, services, site_messages_count(&f.messages, SITE_ERROR) == 0 ? live : NULL);
         print_findings(&f, stderr);
     }
-    if (json_object_size(f.mistakes) > 0) {
+    if (site_messages_count(&f.messages, SITE_ERROR) > 0) {
         return EXIT_USAGE;
     }
     return json_array_size(diffs) + json_array_size(services) > 0 ? EXIT_SAID_NO : EXIT_DONE;

@@ -34,7 +34,7 @@ static int heed_stored_marks(struct site *s, struct rpc *rpc, struct err *reterr
 {
     _cleanup_strbuf_ struct strbuf marks = {0};
     const int r =
-        s->without_keys.n > 0 && s->faults.len == 0 ? secret_marks_read(rpc, &marks, reterr) : 0;
+        s->without_keys.n > 0 && s->faults.n == 0 ? secret_marks_read(rpc, &marks, reterr) : 0;
 
     return marks.len > 0 ? site_infer_keys(s, strbuf_bytes(&marks), reterr) : r;
 }

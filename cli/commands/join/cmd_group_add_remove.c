@@ -231,7 +231,7 @@ static void check_store(struct change *c)
 static int ask_host(struct change *c, const struct args *args, const char *host, json_t *report)
 {
     _cleanup_fleet_ struct fleet fleet = {0};
-    _cleanup_strbuf_ struct strbuf marks = {0}, diffs = {0}, warnings = {0};
+    _cleanup_strbuf_ struct strbuf marks = {0}, diffs = {0};
     _cleanup_(plan_answers_deinit) struct plan_answers answers = {0};
     const struct tree none = {0};
     struct plan_request q = {.question = {.has_site = true,
@@ -275,8 +275,7 @@ static int ask_host(struct change *c, const struct args *args, const char *host,
     if (c->cli->format != OUTPUT_JSON) {
         colour_print_diff(strbuf_bytes(&diffs));
         plan_answers_print(&answers, PLAN_TABLE_EACH, stdout);
-        plan_answers_warnings(&answers, &warnings);
-        text_print(strbuf_bytes(&warnings), true);
+        plan_answers_print_warnings(&answers);
     }
     return 0;
 }

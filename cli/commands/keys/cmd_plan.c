@@ -277,18 +277,6 @@ static void show_failed_checks(struct cli *cli, const struct plan *p)
     }
 }
 
-static void print_warnings(const struct plan *p)
-{
-    _cleanup_strbuf_ struct strbuf warnings = {0};
-
-    plan_answers_warnings(&p->answers, &warnings);
-    for (struct bytes rest = strbuf_bytes(&warnings); rest.len > 0;) {
-        const struct bytes line = bytes_cut(&rest, '\n');
-
-        (void)printf("warning: %.*s\n", (int)line.len, (const char *)line.data);
-    }
-}
-
 /* The diffs come first, so that their text cannot pose as the result. */
 static void print_text(struct cli *cli, const struct plan *p, size_t against, bool was_sent)
 {
@@ -301,7 +289,7 @@ static void print_text(struct cli *cli, const struct plan *p, size_t against, bo
     if (n > 0) {
         plan_answers_print(&p->answers, PLAN_TABLE_EACH, stdout);
         show_failed_checks(cli, p);
-        print_warnings(p);
+        plan_answers_print_warnings(&p->answers);
         (void)printf("%zu of %zu hosts agree.", n - against, n);
     } else {
         (void)printf(p->proposal.n > 0 ? "No host reads these keys." : "No value changes.");

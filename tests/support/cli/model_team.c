@@ -43,7 +43,9 @@ static void say_stop(const struct changeset *c, const struct stop *s, struct str
     const enum stop_effect effect = stop_effect(c, s);
 
     if (effect != EFFECT_NONE) {
-        strbuf_printf(out, "%s: %s\n", verbs[effect], s->cause);
+        _cleanup_free_ char *cause = stop_describe(s);
+
+        strbuf_printf(out, "%s: %s\n", verbs[effect], cause);
     }
 }
 
@@ -83,10 +85,12 @@ static void say_decisions(const struct changeset *c, struct strbuf *out)
         say_stop(c, &c->stops[i], out);
     }
     for (const struct notice *n = c->notices; n < c->notices + c->n_notices; n++) {
-        for (struct bytes rest = bytes_str(n->text); rest.len > 0;) {
+        _cleanup_free_ char *warning = n->news == nullptr ? diagnostic_text(&n->warning) : nullptr;
+
+        for (struct bytes rest = bytes_str(warning != nullptr ? warning : n->news); rest.len > 0;) {
             const struct bytes line = bytes_cut(&rest, '\n');
 
-            strbuf_printf(out, "%s%.*s\n", n->is_warning ? "warning: " : "", (int)line.len,
+            strbuf_printf(out, "%s%.*s\n", warning != nullptr ? "warning: " : "", (int)line.len,
                 (const char *)line.data);
         }
     }
@@ -196,7 +200,7 @@ static void change(
     s.user = t->login;
     if (kind == APPLY_WRITES) {
         tree_add_all(&w.site.files, &t->directory);
-        decree_assert(site_infer_keys(&w.site, s.marks, NULL) == 0 && w.site.faults.len == 0);
+        decree_assert(site_infer_keys(&w.site, s.marks, NULL) == 0 && w.site.faults.n == 0);
         decree_assert(site_signers_parse(&w.site, NULL) == 0);
     }
     changeset_begin(&c, &w, &s);

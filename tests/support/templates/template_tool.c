@@ -164,8 +164,10 @@ static int keys_from_args(struct keys *k, int n, char **args)
     return 0;
 }
 
-static void print_warning(void *data _unused_, const char *text)
+static void print_warning(void *data _unused_, const struct diagnostic *warning)
 {
+    _cleanup_free_ char *text = diagnostic_text(warning);
+
     printf("%s\n", text);
 }
 

@@ -243,8 +243,9 @@ TEST(template_env, lookups_show_the_records_of_the_resolver)
     template_free(t);
 }
 
-static void collect_warning(void *data, const char *text)
+static void collect_warning(void *data, const struct diagnostic *warning)
 {
+    _cleanup_free_ char *text = diagnostic_text(warning);
     struct strbuf *all = data;
 
     strbuf_append_str(all, text);

@@ -97,6 +97,18 @@ class AllChecks(unittest.TestCase):
         self.assertNotIn(PASSWORD, warnings[0])
         self.assertIn("deprecated cipher", lab.run("plan", "put", "/tls/cert", "deprecated cipher").split("says")[1])
 
+    def test_the_messages_of_a_host_get_their_source_lines(self):
+        lab = self.lab
+        loop = '{{range getvs "/web/names/*"}}{{default 5 (value "/web/weight")}}{{end}}'
+        lab.write({"values.yaml": "web: {a: one, names: {a: x}, weight: 0}\ntls/cert: good\n", **service(lab, "proxy", f"a\n{loop}\n")})
+        messages = lab.report("--dry-run")["messages"]
+        self.assertEqual([(m["kind"], m["source"]) for m in messages], [(kind, {"2": loop}) for kind in ("other", "replaced zero")])
+        self.assertRegex(messages[1]["text"], r"; write fallback.* \(on a\)$")
+        lab.write(service(lab, "proxy", 'a\n{{value "/web/wieght"}}\n'))
+        message, = (m for m in lab.report("--dry-run", code=REFUSED)["messages"] if m["severity"] == "error")
+        self.assertEqual((message["path"], message["line"], message["kind"]), ("web/templates/proxy", 2, "missing key"))
+        self.assertIn("did you mean /web/weight", message["remedy"])
+
     @unittest.skipUnless(os.path.exists(NGINX), "needs nginx")
     def test_nginx_names_a_server_name_that_it_has_twice(self):
         lab, directory = self.lab, self.host.dir

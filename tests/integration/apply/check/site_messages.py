@@ -95,6 +95,32 @@ class Messages(unittest.TestCase):
                 self.assertIn(f"{line} | {source}".replace("\t", "\\t"), done.stderr)
                 message, = json.loads(self.check("-o", "json").stdout)["messages"]
                 self.assertEqual((message["file"], message["line"]), (f"site/{file}", int(line)))
+                if "; " in message["text"]:
+                    self.assertTrue(message["text"].endswith(f"{message['cause']}; {message.get('remedy')}"), message)
+
+    def test_a_warning_hides_no_other_warning_of_its_line(self):
+        site = SiteFolder(self, '{{range getvs "/web/names/*"}}{{.}} {{default 5 (value "/web/weight")}}{{end}}'
+                                '{{range value "/web/users"}}{{.shel}}{{.hom}}{{end}}{{.Values}}\n',
+                          "web: {names: {a: x, b: y}, weight: 0, users: [{shell: sh, home: /a}, {shell: sh, home: /b}]}")
+        messages = json.loads(site.run("check", "-o", "json"))["messages"]
+        self.assertEqual({(m["path"], m["line"]) for m in messages}, {("web/templates/t", 1)})
+        self.assertCountEqual([m["kind"] for m in messages], ["other", "no value", "replaced zero", "missing field", "missing field"])
+        self.assertEqual([m["remedy"] for m in messages if m["kind"] == "missing field"], ["did you mean shell?", "did you mean home?"])
+
+    def test_the_text_of_a_user_moves_neither_place_nor_remedy(self):
+        site = SiteFolder(self, '{{include "a: b"}}', "web:\n  a; b: 1\n", "keys = /web")
+        site.write({"web/templates/a: b": '\n{{value "/web/a; c"}}'})
+        message, = json.loads(site.run("check", "-o", "json", code=2))["messages"]
+        self.assertEqual((message["path"], message["line"], message["kind"]), ("web/templates/a: b", 2, "missing key"))
+        self.assertTrue(message["cause"].endswith("key does not exist: /web/a; c"), message)
+        self.assertEqual(message["remedy"], "did you mean /web/a; b, as in values.yaml:2?")
+
+    def test_a_mistake_in_a_value_has_the_line_of_the_value(self):
+        for text, code in (('a{{value "/web/list"}}', 0), ("{{valeu 1}}", 2), ("{{.x}}", 2), ('{{defined "/web/list"}}', 0)):
+            with self.subTest(text):
+                site = SiteFolder(self, '{{value "/web/text"}}', f"web:\n  list: [1]\n  text: !template '{text}'\n")
+                message = json.loads(site.run("check", "-o", "json", code=code))["messages"][0]
+                self.assertEqual((message["path"], message["line"]), ("values.yaml", 3), message)
 
     def test_a_terminal_gets_the_remedy_below_the_source(self):
         self.write("values.yaml", "  keepalive", "   keepalive")

@@ -89,7 +89,7 @@ class Layers(unittest.TestCase):
         for path in "web/defaults.d/a.yaml", "defaults.d/a.yml", "defaults.yaml":
             self.assertRegex(SiteFolder(self).write({path: "a: 1\n"}).warnings()[0], f"{path}: this is not part")
         site = SiteFolder(self).write({"defaults.d/a.yaml": "a: 1\n", "defaults.d/b.yaml": "a: 2\n"})
-        self.assertIn("defaults.d/a.yaml:1 and defaults.d/b.yaml:1", site.run("check", code=MISTAKE))
+        self.assertIn('defaults.d/a.yaml:1: error: defaults.d/b.yaml:1 has the name "/a" too', site.run("check", code=MISTAKE))
 
 
 class References(unittest.TestCase):
