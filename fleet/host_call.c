@@ -94,11 +94,12 @@ char *host_call_format(const struct host_call *call)
 static struct call_gaps read_gaps(struct arena *a, const json_t *json, const char *name)
 {
     _cleanup_free_ char *why = xasprintf("why_%s", name);
-    struct call_gaps g = {
-        field_texts(a, json, name), field_texts(a, json, why), field_texts(a, json, "closed_gaps")};
+    struct call_gaps g = {field_texts(a, json, name), field_texts(a, json, why),
+        field_texts(a, json, "closed_gaps"), field_texts(a, json, "stopped_units")};
     const size_t n = MIN(g.services.n, g.reasons.n);
 
     g.services.n = g.reasons.n = MIN(n, (size_t)CALL_GAPS_MAX);
+    g.stopped_units.n = MIN(g.stopped_units.n, (size_t)CALL_GAPS_MAX);
     return g;
 }
 
@@ -144,6 +145,7 @@ char *call_answer_format(const struct call_answer *answer)
     field_set_texts(json, "unproven", answer->unproven.services);
     field_set_texts(json, "why_unproven", answer->unproven.reasons);
     field_set_texts(json, "closed_gaps", answer->unproven.closed);
+    field_set_texts(json, "stopped_units", answer->unproven.stopped_units);
     field_set_texts(json, "undrained", answer->undrained.services);
     field_set_texts(json, "why_undrained", answer->undrained.reasons);
     field_set_text(json, "waits_for", answer->wait.host);

@@ -109,6 +109,7 @@ struct call_gaps {
     /* Reasons that a run of a job has disproved. A single run is enough, so the command drops these
      * reasons for all hosts. */
     struct texts closed;
+    struct texts stopped_units; /* the units of which a reason says that they stay stopped */
 };
 
 /* What a host with a drain waits for. Each text is NULL or empty otherwise. */

@@ -63,6 +63,16 @@ bool unit_job_is_unit_name(const char *name)
     return len > 0 && len <= UNIT_NAME_MAX && name[len] == '\0';
 }
 
+char *unit_job_stopped_unit(const char *line)
+{
+    const char *blank = strchr(line, ' ');
+
+    if (blank == nullptr || strcmp(blank + 1, UNIT_STAYS_STOPPED_TEXT) != 0) {
+        return nullptr;
+    }
+    return xstrndup(line, (size_t)(blank - line));
+}
+
 int unit_job_check(char *const *words, struct err *reterr)
 {
     _cleanup_strbuf_ struct strbuf known = {0};

@@ -10,8 +10,10 @@
 
 /* The output of a helper that succeeds only because its verb spares a stopped unit. */
 #define UNIT_JOB_STOPPED_TEXT "the unit is stopped"
-/* In the answer of a host, it follows the name of a unit and a blank. Commands look for it. */
+/* In a line of a helper's output, it follows the name of a unit and a blank. */
 #define UNIT_STAYS_STOPPED_TEXT "is stopped, and stays stopped"
+/* Returns the unit of such a line, which the caller frees; nullptr for any other line. */
+char *unit_job_stopped_unit(const char *line);
 
 /* It precedes the name of a unit. Commands look for it too. */
 #define UNIT_IS_MISSING_TEXT "this host has no unit "

@@ -389,6 +389,7 @@ static void list_stopped_units(
 
         texts_add(a, &ret->services, x->name);
         texts_add(a, &ret->reasons, text);
+        texts_add(a, &ret->stopped_units, units.items[i]);
     }
 }
 
@@ -432,8 +433,13 @@ void tryouts_list_gaps(const struct tryouts *h, struct arena *a, struct call_gap
             texts_add(a, &ret->closed, closed->items[i]);
         }
         for (size_t i = 0; i < gaps->n && ret->reasons.n < CALL_GAPS_MAX; i++) {
+            _cleanup_free_ char *stopped = unit_job_stopped_unit(gaps->items[i]);
+
             texts_add(a, &ret->services, x->name);
             texts_add(a, &ret->reasons, gaps->items[i]);
+            if (stopped != nullptr) {
+                texts_add(a, &ret->stopped_units, stopped);
+            }
         }
         if (h->orders.call != NULL && h->orders.call->reverts_to != 0 && !x->machine.must_settle) {
             list_stopped_units(x, a, ret);

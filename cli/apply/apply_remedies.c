@@ -4,8 +4,6 @@
 #include "apply_state.h"
 #include "fleet_pages.h"
 #include "last_change.h"
-#include "shell_word.h"
-#include "unit_job.h"
 
 enum { SERVICES_MAX = 5 };
 
@@ -75,23 +73,6 @@ bool apply_advise_instead_of_rollback(struct apply *a)
 
 /* ---- what is still down ---- */
 
-static void name_stopped_units(struct apply *a)
-{
-    v3_for_each (row, a->result.unproven) {
-        const char *reason = v3_text(row, "reason"), *rest = strchr(reason, ' ');
-        _cleanup_free_ char *unit = NULL, *word = NULL, *hosts = NULL;
-
-        if (rest == NULL || strcmp(rest + 1, UNIT_STAYS_STOPPED_TEXT) != 0) {
-            continue;
-        }
-        unit = xstrndup(reason, (size_t)(rest - reason));
-        word = shell_word(unit);
-        hosts = names_brief(json_object_get(row, "hosts"));
-        apply_say(a, "%s is still stopped on %s. To start it, run there: systemctl start %s\n",
-            unit, hosts, word);
-    }
-}
-
 /* Returns the hosts on which each service of the site is down, as {SERVICE: [HOST, …]}. The
  * caller owns the result. */
 static json_t *list_down(const struct fleet *fleet)
@@ -130,7 +111,7 @@ void apply_name_down(struct apply *a)
     const char *service;
     json_t *hosts;
 
-    name_stopped_units(a);
+    apply_result_name_stopped_units(&a->result);
     (void)fleet_read_brief(a->cli->rpc, &fleet, NULL);
     down = list_down(&fleet);
     json_object_foreach(down, service, hosts)

@@ -7,6 +7,7 @@
 #include "commands.h"
 #include "hint.h"
 #include "progress.h"
+#include "shell_word.h"
 #include "table.h"
 
 struct apply_result apply_result_make(bool is_json)
@@ -22,6 +23,7 @@ struct apply_result apply_result_make(bool is_json)
         .setups = json_array(),
         .gaps = json_object(),
         .closed_gaps = json_object(),
+        .stopped_units = json_object(),
         .undrained = json_object(),
         .stops = json_array()};
 }
@@ -30,7 +32,8 @@ void apply_result_deinit(struct apply_result *r)
 {
     json_t *all[] = {r->files, r->values, r->rights, r->kept_services, r->given_up, r->untested,
         r->plan, r->arrival, r->revert, r->waves, r->unproven, r->gaps, r->closed_gaps,
-        r->unverified, r->troubles, r->setups, r->stops, r->undrained, r->restart};
+        r->unverified, r->troubles, r->setups, r->stops, r->undrained, r->restart,
+        r->stopped_units};
 
     for (size_t i = 0; i < ARRAY_SIZE(all); i++) {
         json_decref(all[i]);
@@ -116,6 +119,11 @@ void apply_result_note_gaps(struct apply_result *r, const char *host, const stru
 
         (void)object_below(r->closed_gaps, why);
     }
+    for (size_t i = 0; i < gaps->stopped_units.n; i++) {
+        _cleanup_free_ char *unit = text_escaped(bytes_str(gaps->stopped_units.items[i]));
+
+        (void)object_below(object_below(r->stopped_units, unit), host);
+    }
 }
 
 static json_t *names_of(json_t *object)
@@ -141,6 +149,22 @@ void apply_result_name_gaps(struct apply_result *r)
                 add_untested(r, r->unproven, names_of(hosts), json_pack("[s]", service), why);
             }
         }
+    }
+}
+
+void apply_result_name_stopped_units(struct apply_result *r)
+{
+    const char *unit;
+    json_t *hosts;
+
+    json_object_foreach(r->stopped_units, unit, hosts)
+    {
+        json_auto_t *names = names_of(hosts);
+        _cleanup_free_ char *brief = names_brief(names), *word = shell_word(unit);
+
+        apply_result_say(r,
+            "%s is still stopped on %s. To start it, run there: systemctl start %s\n", unit, brief,
+            word);
     }
 }
 

@@ -35,10 +35,11 @@ struct apply_result {
     /* Like `untested`, for the gaps of a version that still counts as tested. A gap is a reason why
      * new files may not be in effect, such as a reload without a proof. */
     json_t *unproven;
-    json_t *setups;      /* like `untested`, for the setups that have run */
-    json_t *gaps;        /* {SERVICE: {REASON: {HOST: {}}}}, until these gaps go into `unproven` */
-    json_t *undrained;   /* as `gaps`; each host is true once it is printed */
-    json_t *closed_gaps; /* its keys are the gaps that some host has disproved since */
+    json_t *setups;    /* like `untested`, for the setups that have run */
+    json_t *gaps;      /* {SERVICE: {REASON: {HOST: {}}}}, until these gaps go into `unproven` */
+    json_t *undrained; /* as `gaps`; each host is true once it is printed */
+    json_t *stopped_units; /* {UNIT: {HOST: {}}} for the units that stay stopped */
+    json_t *closed_gaps;   /* its keys are the gaps that some host has disproved since */
     json_t *plan, *arrival, *revert, *waves, *troubles; /* each may be NULL */
     json_t *restart; /* the hosts of `decree restart` by their fates; or NULL */
 };
@@ -61,6 +62,8 @@ void apply_result_add_unproven(struct apply_result *r, const char *why);
 void apply_result_note_gaps(struct apply_result *r, const char *host, const struct call_gaps *gaps);
 /* Prints the collected gaps as "untested", although the version counts as tested. */
 void apply_result_name_gaps(struct apply_result *r);
+/* Prints how to start each unit that the hosts have left stopped. */
+void apply_result_name_stopped_units(struct apply_result *r);
 /* Collects a service that changes on this host without a drain. Repeated calls count once. */
 void apply_result_note_undrained(
     struct apply_result *r, const char *service, const char *host, const char *why);
