@@ -80,6 +80,16 @@ enum mirror_reach rights_reach(const struct rights *r, const char *scope)
         : MIRROR_REACH_RANGE;
 }
 
+/* A grant for a group also serves the other hosts with this service, and outlasts a rebuilt host.
+ */
+static char *grantee_of(const struct rights *r)
+{
+    const struct host_site *site = site_follower_site(r->env.feeds->site);
+    _cleanup_free_ char *name = shell_word(site->n > 0 ? site->groups[0] : r->env.host);
+
+    return xasprintf("%s%s", site->n > 0 ? "--group " : "", name);
+}
+
 char *rights_denial(const struct rights *r, const struct service *s)
 {
     _cleanup_strbuf_ struct strbuf prefixes = {0}, remedy = {0};
@@ -87,14 +97,14 @@ char *rights_denial(const struct rights *r, const struct service *s)
     for (size_t i = 0; i < s->n_scopes; i++) {
         if (rights_reach(r, s->scopes[i]) == MIRROR_REACH_NONE) {
             _cleanup_free_ char *prefix = scope_below(s->scopes[i]);
-            _cleanup_free_ char *host = shell_word(r->env.host), *word = shell_word(prefix);
+            _cleanup_free_ char *grantee = grantee_of(r), *word = shell_word(prefix);
 
             if (fleet_grant_is_wide(prefix)) {
                 return xasprintf("this host may not read %s. " FLEET_GRANT_TOO_WIDE, prefix);
             }
             strbuf_printf(&prefixes, "%s%s", prefixes.len > 0 ? ", " : "", prefix);
             strbuf_printf(
-                &remedy, "%s" FLEET_GRANT " %s %s", remedy.len > 0 ? " && " : "", host, word);
+                &remedy, "%s" FLEET_GRANT " %s %s", remedy.len > 0 ? " && " : "", grantee, word);
         }
     }
     return remedy.len == 0 ? NULL

@@ -37,6 +37,7 @@ class Readme(FleetCase):
         for host in member, agent:
             self.add_hook(host)
         wait(agent, "decree status | head -1 | grep 'This host, web2, is refused'")
+        self.assertIn(command("decree hosts grant"), said(agent, "decree status", 0))
         member.run(command("decree hosts grant"))
         wait(agent, "decree status | head -1 | grep 'This host, web2, is ok'")
         self.assertNotIn("revoke", self.apply(SITE))
