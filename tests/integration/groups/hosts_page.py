@@ -100,6 +100,23 @@ class Hosts(PageCase):
         self.file("slow").unlink()
         browser.wait("both hosts are in", lambda: "ok 2" in browser.text() and "balancers" not in browser.text())
 
+    def test_a_host_shows_its_reboot_as_text(self):
+        lab, browser = self.begin(lab=DrainLab())
+        lab.start("a")
+        lab.apply()
+        self.log_in("bob")
+
+        def write_state(**status):
+            order = {"since_ms": 1_800_000_000_000, "by": "ann", "reason": "<b>kernel</b>"}
+            self.file("staged").write_text(json.dumps({"status": {"order": order, **status}}), encoding="utf-8")
+            self.file("staged").rename(f"{lab.agents[0].dir}/state/reboot")
+        write_state(phase="rebooting")
+        browser.sees("Reboot: rebooting; ordered by ann")
+        write_state(phase="ended", result="rebooted")
+        self.show("host?name=a")
+        browser.sees("rebooted; ordered by ann")
+        self.assertRegex(browser.text(), f"at {TIME}: <b>kernel</b>")
+
 
 class Keys(PageCase):
     def test_a_key_counts_only_the_hosts_that_get_it(self):

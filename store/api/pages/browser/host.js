@@ -11,7 +11,8 @@ function hostFacts(host, site) {
     : !host.groups.length && "no site: the host is in no group";
   return facts([["Runs", version ? [entryLink(version), " ", originOf(version)] : unknown],
     ["Tests", site.testers.has(host.name) && [entryLink(site.running), " ", originOf(site.running)]],
-    ["Release", host.release], ["Groups", clip(host.groups.join(", "))], ["Address", host.address], ["Labels", host.labels]]);
+    ["Release", host.release], ["Groups", clip(host.groups.join(", "))], ["Address", host.address], ["Labels", host.labels],
+    ["Reboot", !host.reboot?.isUnderWay && host.reboot?.text], ["Earlier reboot", host.lastBoot?.text]]);
 }
 
 function serviceRow(s) {
@@ -32,6 +33,7 @@ async function hostContent(name) {
   await Promise.all([readPuts([], [host], site), readSilences([host])]);
   return [h("div.bar", h("h1", keyText(name)), h(`span.state.${TONES[host.state]}`, host.state)),
     host.state === "silent" && h("p.note.warn", silenceText(host), " This is its last report."),
+    rebootNote(host),
     host.pause && h("p.note.warn", host.pause),
     host.state !== "silent" && host.absence && h("p.note.warn", host.absence),
     ...signingNotes(host, site),

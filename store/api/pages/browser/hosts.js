@@ -78,6 +78,16 @@ function absenceText(drain) {
   return deed ? `${deed} its balancers since ${time(integerOf(drain.since_ms))}: ${clip(textOf(drain.reason))}` : "";
 }
 
+// See fleet/reboot_record.h. Undefined for a host that has never had an order to reboot.
+function rebootOf(status) {
+  if (!textOf(status?.state)) return undefined;
+  const [state, detail, by, reason] = [status.state, status.detail, status.order?.by, status.order?.reason].map(t => clip(textOf(t)));
+  const order = `ordered by ${by} at ${time(integerOf(status.order?.since_ms))}${reason && `: ${reason}`}`;
+  return {text: `${state}${detail && `: ${detail}`}; ${order}`, isUnderWay: status.phase !== "ended", hasFailed: status.failed === true};
+}
+
+const rebootNote = ({reboot}) => reboot?.isUnderWay && h(`p.note.${reboot.hasFailed ? "bad" : "warn"}`, `Reboot: ${reboot.text}`);
+
 // A service that is down or edited has still taken its newest files.
 function hasNewestFiles(s) {
   if (s.condition === "ok") return s.state === "ok";
@@ -90,8 +100,8 @@ function hostOf({key, value, mod_revision}, hasDetails) {
   return {name: key.slice(HOSTS.length), reportedAt: mod_revision, services, takesSite: head.takes_site === true, groups: textsOf(head.groups),
     hasFailedVersion: head.failed_version === true,
     revision: integerOf(head.site_revision), pin: clip(textOf(head.pin)), hasUnpinnedGroups: head.unpinned_groups === true,
-    pause: holdText("Paused", head.pause), absence: absenceText(head.drain),
-    ...hasDetails && {release: clip(textOf(head.version)), address: clip(textOf(head.address)), labels: clip(textOf(head.labels))}};
+    pause: holdText("Paused", head.pause), absence: absenceText(head.drain), reboot: rebootOf(head.reboot),
+    ...hasDetails && {lastBoot: rebootOf(head.last_boot), release: clip(textOf(head.version)), address: clip(textOf(head.address)), labels: clip(textOf(head.labels))}};
 }
 
 // See fleet/pin.h.
@@ -134,7 +144,8 @@ async function readHosts() {
     const signs = await readSigns(keys);
     hosts.push(...await judgeHosts(await recordsOf(keys, signs, patterns), signs));
   }
-  hosts.sort((a, b) => Boolean(b.absence) - Boolean(a.absence));
+  const isAway = host => Boolean(host.absence || host.reboot?.isUnderWay);
+  hosts.sort((a, b) => isAway(b) - isAway(a));
   return STATES.flatMap(state => hosts.filter(host => host.state === state));
 }
 
@@ -172,6 +183,7 @@ function hostRow(host, site) {
     s.error && h(`pre.note.scroll.${TONES[s.state]}`, s.error)];
   return h("div.host", h("div", h("b", hostLink(name)), version && [" ", h("small", version)]), h(`span.state.${TONES[state]}`, state), h("div.stack",
     state === "silent" && h("p", silenceText(host), " Its last report:"),
+    rebootNote(host),
     pause && h("p", pause),
     state !== "silent" && host.absence && h("p.note.warn", host.absence),
     signingNotes(host, site),
