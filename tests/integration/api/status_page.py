@@ -96,7 +96,7 @@ class Secured(PageTest):
         browser.click("Overview")
         browser.sees("web3 refused nginx: check-failed")
         browser.sees("invalid port in upstream", ".host")
-        self.assertNotIn("changed by ann", browser.text())
+        self.assertIn("/web/canary changed by ann", browser.text(".host"))
         browser.wait("all members report the same data", lambda: re.search(
             r"(Lag none Data \S+ \S+ of 2 GiB Disk) \S+ \S+ free(.*\1){2}", browser.text(".member")))
 

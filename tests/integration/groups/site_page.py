@@ -43,7 +43,7 @@ class Overview(BakeCase):
         browser.sees("Version 2 live Raise the upload limit")
 
         lab.write({"values.yaml": "web/a: three"})
-        process = self.start_baking("--bake=15s", "-m", "Turn on HTTP/2", "--user", "ann:secret")
+        process = self.start_baking("--bake=15s", "-m", "Turn on HTTP/2", "--user", "ann:secret", "--base", "2")
         browser.sees("Now: the bake after wave 1, until")
         browser.sees("testing version 3")
         self.assertRegex(browser.text(), r"Version 3 not written running Turn on HTTP/2 ann .*Canaries web\d passed "
