@@ -699,7 +699,7 @@ static void judge_files(struct plan_service *t)
 }
 
 /* The planner masks the output afterwards. */
-static void explain_output(const struct plan_service *t)
+static void explain_output(struct plan_service *t)
 {
     _cleanup_free_ char *name = xasprintf("%s.plan", t->s->name);
     _cleanup_(recall_deinit) struct recall recall = {0};
@@ -711,7 +711,7 @@ static void explain_output(const struct plan_service *t)
         return;
     }
     kept_recall_load(t->env.dir, t->s->name, &recall);
-    rejected_lines_explain(&x, strbuf_bytes(&output), &explained);
+    t->line.reason.n_added_lines = (int64_t)rejected_lines_explain(&x, strbuf_bytes(&output), &explained);
     if (explained.len > output.len + 1 && explained.len <= WHY_OUTPUT_BYTES_MAX) {
         (void)file_write_at(t->env.command.output_fd, name, strbuf_bytes(&explained));
     }

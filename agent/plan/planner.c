@@ -182,6 +182,7 @@ static void take_line(
     if (s->reports_output) {
         mask_apply(&mask, bytes_str(line.reason.cause), &note);
         line.reason.cause = strbuf_cstr(&note);
+        line.reason.is_reported = true;
         error = diagnostic_copy(&line.error);
         mask_diagnostic(&mask, &error);
         line.error = error;

@@ -85,7 +85,7 @@ function listView({prefix = "", start = "", from = ""}) {
     const entries = await listKeys(prefix, start);
     const search = entries.length || !prefix ? {found: []} : await searchKeys(prefix, from);
     if (search.found.length || search.next || from) return searchResult(prefix, from, search);
-    return [valuesNote(prefix), h("small", count(await countKeys(prefix), "key"), !may("read", below(prefix)) && " that you may read"),
+    return valuesNote(prefix) || [h("small", count(await countKeys(prefix), "key"), !may("read", below(prefix)) && " that you may read"),
       card(entries.slice(0, ROWS).map(row), "Nothing here."),
       h("p.bar", start && link("First page", address("keys", {prefix})),
         !prefix && may("read", below(OWN_KEYS)) && h("small", link("Decree's own keys", address("keys", {prefix: OWN_KEYS}))),

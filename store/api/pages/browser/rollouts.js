@@ -99,7 +99,7 @@ $("question-cancel").onclick = () => $("question").close();
 function hiddenRolloutsNote(hosts) {
   const isAffected = s => !s.host.hasFailedVersion && (s.state === "refused" || ["queued", "held"].includes(s.condition));
   if (mayReadRollouts() || !hosts.some(host => host.state !== "silent" && host.services.some(isAffected))) return "";
-  return h("p.note", "Hosts wait for a change, or refuse it. You may not read the rollouts of puts: that needs a role that reads ",
+  return h("p.note.warn", "Hosts wait for a change, or refuse it. You may not read the rollouts of puts: that needs a role that reads ",
     h("code", ROLLOUTS + "/"), ". Root sees their keys with ", h("code", "decree rollout"), ".");
 }
 
