@@ -201,9 +201,12 @@ static void print_stop(
     } else if (is_out) {
         hint_printf(out,
             "%s has not passed after its reboot: %s\n"
-            "It stays out of its balancers, and no other host reboots, until it passes by itself.\n"
+            "%s until it passes by itself.\n"
             "Repair it, or run decree hosts forget %s if it is gone for good.\n",
-            name, why, name);
+            name, why,
+            turn->is_drained ? "It stays out of its balancers, and no other host reboots,"
+                             : "It was not drained. No other host reboots",
+            name);
     } else {
         hint_printf(out, "%s has not rebooted: %s\n", name, why);
     }

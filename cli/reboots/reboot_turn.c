@@ -158,6 +158,7 @@ static bool look(struct reboot_turn *t, enum turn_end *ret)
     }
     const enum order_fate fate = reboot_order_judge(&record->head, t->order.since_ms, &status);
 
+    t->is_drained = record->head.absence.state == ABSENCE_OUT;
     if (status != nullptr) {
         show(t, status);
     }

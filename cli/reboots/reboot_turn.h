@@ -26,7 +26,7 @@ struct reboot_turn {
 
     /* Found. */
     struct err why; /* unless the host has passed; the caller clears it */
-    bool has_gone_down;
+    bool has_gone_down, is_drained;
 
     /* Private. */
     uint64_t began_ms, news_ms;

@@ -1,5 +1,6 @@
 """What the status page says about hosts, keys and its own login, in Chromium."""
 
+import json
 import unittest
 
 from browser import CONTROL, ENTER, RELEASE, leave_host_network

@@ -170,7 +170,8 @@ class ByUnit(RebootingShop):
         web1, web2 = self.webs
         web1.run("decree role grant-permission _group:web readwrite --prefix _decree/locks/groups/reboot/")
         web2.boots = False
-        web2.run("systemctl enable -q decree-reboot; decree lock --group reboot -n 1 --ttl none -- systemctl reboot", check=False)
+        web2.run("systemctl enable -q decree-reboot; decree lock --group reboot -n 1 --ttl none -- /usr/local/bin/systemctl reboot",
+                 check=False)
         until(WAIT_S, "web2 is down", lambda: self.order_of_boots == ["web2"])
         web1.run(UPGRADE)
         wait(web1, "journalctl -u decree-reboot | grep 'taken by web2'")
