@@ -250,7 +250,13 @@ struct diagnostic rendered_diagnose_left_out(const struct rendered *r)
     _cleanup_free_ char *names = name_left_out(r);
     struct diagnostic d = diagnostic_copy(&r->why_left_out);
 
-    diagnostic_add_context(&d, names);
+    if (strcmp(r->left_out[0], r->left_out[r->n_left_out - 1]) == 0) { /* d names the member */
+        _cleanup_free_ char *context = xasprintf("left out %s", d.context);
+
+        diagnostic_set(&d.context, context);
+    } else {
+        diagnostic_add_context(&d, names);
+    }
     return d;
 }
 

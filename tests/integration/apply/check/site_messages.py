@@ -122,6 +122,11 @@ class Messages(unittest.TestCase):
                 message = json.loads(site.run("check", "-o", "json", code=code))["messages"][0]
                 self.assertEqual((message["path"], message["line"]), ("values.yaml", 3), message)
 
+    def test_a_member_that_is_left_out_has_the_line_of_its_mistake(self):
+        site = SiteFolder(self, "{{add .value 1}}", "web: {a: 1, b: text}")
+        site.write({"web/conf.d/app.conf": "[files s]\nsrc = t\neach = /web\ndest = /etc/s/{{.name}}\non_error = skip\n"})
+        self.assertIn("web/templates/t:1:7: error: left out b: in {{add .value 1}}: ", site.run("check", code=2))
+
     def test_a_terminal_gets_the_remedy_below_the_source(self):
         self.write("values.yaml", "  keepalive", "   keepalive")
         code, screen = at_80_columns("check", cwd=self.top / "site/web/templates")
