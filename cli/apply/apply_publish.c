@@ -70,11 +70,16 @@ static const char *output_of_check(
     return "";
 }
 
-static void add_check_output(struct report_row *row, const char *output)
+static void add_check_output(struct report_row *row, const char *output, struct arena *memory)
 {
-    if (output[0] != '\0') {
-        row->reason = "the check has failed, and says:";
-        row->further_lines = output;
+    const char *line_end = strchr(output, '\n');
+
+    if (line_end != nullptr) {
+        _cleanup_free_ char *reason =
+            xasprintf("the check has failed: %.*s", (int)(line_end - output), output);
+
+        row->reason = text_keep(memory, reason);
+        row->further_lines = line_end + 1;
     }
 }
 
@@ -97,7 +102,8 @@ static void add_plan(const struct apply *a, struct results *all)
                 (results[line->result] < row->result || row->result == REPORT_WAITING)) {
                 set_result(row, results[line->result], line->service,
                     results[line->result] != REPORT_SILENT ? line->reason.cause : NULL);
-                add_check_output(row, output_of_check(a, h->name, line, &all->memory));
+                add_check_output(
+                    row, output_of_check(a, h->name, line, &all->memory), &all->memory);
             }
         }
     }

@@ -192,6 +192,7 @@ class Logins(PageCase):
             lab.store.stop()
             browser.sees("No member serves decree page", "#banner")
             self.assertRegex(browser.text("#banner"), r"^[^()]*\([^;]*\); decree status has the details\. You see .* Trying again\.$")
+            self.assertEqual(browser.text().count("No member serves"), 1)
             self.fits("down")
             browser.run("sessionStorage.clear()")
             browser.open("about:blank")

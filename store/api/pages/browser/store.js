@@ -168,7 +168,7 @@ class Panel {
       this.state = "failed"; // the next pulse tries again
       this.unwatch();
       this.element.querySelector(":scope > p")?.remove();
-      this.element.prepend(h("p.note.bad", error.message));
+      this.element.prepend(h("p.note.bad.failure", error.message));
     }
   }
 }
