@@ -104,12 +104,16 @@ add_subdirectory(page)
 
 # `decree help site.conf` prints the page of the manual.
 set(site_conf_page ${CMAKE_SOURCE_DIR}/docs/reference/site-conf.md)
-set(site_conf_help ${CMAKE_CURRENT_BINARY_DIR}/help_site_conf.c)
+set(site_conf_help ${CMAKE_CURRENT_BINARY_DIR}/help_site_conf.txt)
 find_package(Python3 3.11 REQUIRED COMPONENTS Interpreter)
 add_custom_command(OUTPUT ${site_conf_help} DEPENDS help-topic ${site_conf_page} VERBATIM
     COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/help-topic
-        ${site_conf_page} help_site_conf ${site_conf_help})
-decree_executable(decree SOURCES complete.c decree.c help.c ${site_conf_help} LIBS decree_cli)
+        ${site_conf_page} ${site_conf_help})
+add_custom_target(help_texts DEPENDS ${site_conf_help})
+decree_executable(decree SOURCES complete.c decree.c help.c LIBS decree_cli)
+add_dependencies(decree help_texts)
+set_source_files_properties(help.c PROPERTIES COMPILE_OPTIONS --embed-dir=${CMAKE_CURRENT_BINARY_DIR}
+    OBJECT_DEPENDS ${site_conf_help})
 
 decree_unit_test(cli LIBS decree_cli)
 decree_unit_test(job_years LIBS decree_cli)

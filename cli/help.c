@@ -15,7 +15,10 @@
 
 #define HELP_ALL "all"
 
-extern const char help_site_conf[]; /* the build makes it from docs/reference/site-conf.md */
+/* The build makes this file from docs/reference/site-conf.md. */
+static const unsigned char help_site_conf[] = {
+#embed <help_site_conf.txt> suffix(, )
+    0};
 
 enum { FLAG_COLUMNS = 27, NAME_COLUMNS = 22, TEXT_COLUMNS_MIN = 10 };
 
@@ -264,7 +267,7 @@ int help_explain(int n, char *const *words)
     } else if (n == 1 && strcmp(words[0], ETCD_TOPIC) == 0) {
         print_etcd_topic();
     } else if (n == 1 && strcmp(words[0], SITE_CONF_FILE) == 0) {
-        print_text(help_site_conf);
+        print_text((const char *)help_site_conf);
     } else if (n > 1 || !print_topic(words[0])) {
         const char *page = page_about(words[0]);
 

@@ -14,10 +14,11 @@ set(plain_bin ${CMAKE_SOURCE_DIR}/build/quick/bin)
 decree_unit_test(saved_forms LIBS decree_agent decree_cli)
 
 decree_test(tidy SUBJECTS source COMMAND ${here}/tidy)
+decree_test(embedded_files SUBJECTS source COMMAND ${here}/embedded-files ${CMAKE_C_COMPILER_LAUNCHER} ${CMAKE_C_COMPILER})
 decree_test(layout SUBJECTS source DIRECTORY ${CMAKE_SOURCE_DIR}
     COMMAND ${here}/layout base fleet store client templates hooks agent cli daemon gateways)
 # clang-tidy reads one file after another, which can take over ten minutes on a busy machine.
-decree_test(lint SUBJECTS source NEEDS decree_proto TIMEOUT 1800 COMMAND ${here}/lint/run ${CMAKE_BINARY_DIR})
+decree_test(lint SUBJECTS source NEEDS decree_proto decree_page_html help_texts TIMEOUT 1800 COMMAND ${here}/lint/run ${CMAKE_BINARY_DIR})
 set_tests_properties(lint PROPERTIES COST 100) # so it begins first
 
 # Tests preload these libraries into members. add_library would build them with sanitizers and as PIE,

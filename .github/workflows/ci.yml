@@ -37,12 +37,12 @@ jobs:
           apt-get -qq update
           apt-get -qq -y --no-install-recommends install bzip2 ca-certificates git
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # The linters compare their exemptions with an earlier release, and upgrade tests build it.
           fetch-depth: 0
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: packaging/install-toolchain --node

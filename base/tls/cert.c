@@ -185,6 +185,18 @@ static bool set_times(X509 *x, const struct cert_spec *spec)
         X509_time_adj(X509_getm_notAfter(x), (long)spec->valid_s, &now) != NULL;
 }
 
+static bool set_subject(X509 *x, const char *name)
+{
+    X509_NAME *subject = X509_NAME_new();
+    const bool ok = subject != NULL &&
+        X509_NAME_add_entry_by_NID(subject, NID_commonName, V_ASN1_UTF8STRING,
+            (const unsigned char *)name, -1, -1, 0) == 1 &&
+        X509_set_subject_name(x, subject) == 1;
+
+    X509_NAME_free(subject);
+    return ok;
+}
+
 char *cert_issue(const struct cert_spec *spec)
 {
     _cleanup_key_ EVP_PKEY *key = read_public_key(spec->public_key);
@@ -196,8 +208,7 @@ char *cert_issue(const struct cert_spec *spec)
         RAND_bytes((unsigned char *)&serial, sizeof(serial)) == 1 &&
         ASN1_INTEGER_set_uint64(X509_get_serialNumber(x), serial) == 1 &&
         X509_set_version(x, X509_VERSION_3) == 1 && set_times(x, spec) &&
-        X509_NAME_add_entry_by_NID(X509_get_subject_name(x), NID_commonName, V_ASN1_UTF8STRING,
-            (const unsigned char *)spec->name, -1, -1, 0) == 1 &&
+        set_subject(x, spec->name) &&
         X509_set_issuer_name(x, X509_get_subject_name(issuer)) == 1 &&
         X509_set_pubkey(x, key) == 1 && add_extensions(x, issuer, spec) &&
         X509_sign(x, signer, EVP_sha256()) > 0;

@@ -129,10 +129,8 @@ static bool has_ca_named(const STACK_OF(X509_OBJECT) * all, const X509_NAME *nam
     return false;
 }
 
-static void warn_of_lists(const X509_STORE *store, const char *path)
+static void warn_of_lists(const STACK_OF(X509_OBJECT) * all, const char *path)
 {
-    STACK_OF(X509_OBJECT) *all = X509_STORE_get0_objects(store);
-
     for (int i = 0; i < sk_X509_OBJECT_num(all); i++) {
         const X509_CRL *crl = X509_OBJECT_get0_X509_CRL(sk_X509_OBJECT_value(all, i));
         const ASN1_TIME *end = crl != NULL ? X509_CRL_get0_nextUpdate(crl) : NULL;
@@ -142,7 +140,7 @@ static void warn_of_lists(const X509_STORE *store, const char *path)
                      "certificates of its own issuer: check the file",
                 path);
         }
-        if (end != NULL && X509_cmp_current_time(end) < 0) {
+        if (end != NULL && ASN1_TIME_cmp_time_t(end, time(NULL)) < 0) {
             log_warn(
                 "a CRL in %s is out of date, and shuts out all certificates of its CA: renew it",
                 path);
@@ -196,7 +194,14 @@ static int load_trust(struct tls_context *c, SSL_CTX *ssl, struct err *reterr)
             return fail(reterr, "cannot use the list of revoked certificates", crl);
         }
         (void)X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
-        warn_of_lists(store, crl);
+#if OPENSSL_VERSION_PREREQ(3, 3)
+        STACK_OF(X509_OBJECT) *objects = X509_STORE_get1_objects(store);
+
+        warn_of_lists(objects, crl);
+        sk_X509_OBJECT_pop_free(objects, X509_OBJECT_free);
+#else
+        warn_of_lists(X509_STORE_get0_objects(store), crl);
+#endif
     }
     return 0;
 }
@@ -489,7 +494,7 @@ static void expect_name(SSL *ssl, const char *name)
         (void)X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), name);
     } else if (name[0] != '\0') {
         SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-        (void)SSL_set1_host(ssl, name);
+        (void)X509_VERIFY_PARAM_set1_host(SSL_get0_param(ssl), name, 0);
         (void)SSL_set_tlsext_host_name(ssl, name);
     }
 }

@@ -16,7 +16,9 @@
 
 enum { PARALLEL_MAX = 10 }; /* sshd on a jump host drops further new connections */
 
-extern const char install_steps_text[];
+static const unsigned char steps_text[] = {
+#embed "steps.sh"
+};
 
 static volatile sig_atomic_t is_interrupted;
 
@@ -111,7 +113,7 @@ static struct remote_call start(const struct installer *x, const struct install_
     if (c->archive.len > 0) {
         return remote_start(r, UNPACK, c->archive);
     }
-    strbuf_append_str(&script, install_steps_text);
+    strbuf_append(&script, steps_text, sizeof(steps_text));
     if (r != NULL) {
         strbuf_append_str(&script, "{ on_host");
     } else {

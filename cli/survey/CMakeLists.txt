@@ -1,11 +1,8 @@
 # Reads a server for an adoption; in the library of the command line. Each file in recipes/ is built in.
 file(GLOB recipes CONFIGURE_DEPENDS recipes/*.conf)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${recipes})
 foreach(path ${recipes})
     get_filename_component(name ${path} NAME_WE)
-    file(READ ${path} text HEX)
-    string(REGEX REPLACE "(..)" "\\\\x\\1" text "${text}")
-    string(APPEND rows "{\"${name}\", \"${text}\"},\n")
+    string(APPEND rows "{\"${name}\", (const char *)(const unsigned char[]){\n#embed \"${path}\" suffix(,)\n0}},\n")
 endforeach()
 file(CONFIGURE OUTPUT recipe_texts.c CONTENT "const char *const recipe_texts[][2] = {\n${rows}{0}};\n")
 

@@ -6,8 +6,9 @@
 #include "base64.h"
 #include "cert.h"
 
+/* The build makes this file from the files in browser/. */
 static const uint8_t html[] = {
-#include "status_page.inc" /* the bytes of the files in browser/ */
+#embed <status_page.html> suffix(, )
     0};
 
 /* Appends the hash of the text between two tags, as a source in a policy. */

@@ -48,7 +48,7 @@ static struct identity make(
 {
     struct identity i = {.key = EVP_EC_gen("P-256"), .cert = X509_new()};
     const struct identity *signer = issuer != NULL ? issuer : &i;
-    X509_NAME *subject = X509_get_subject_name(i.cert);
+    X509_NAME *subject = X509_NAME_new();
 
     (void)X509_set_version(i.cert, 2);
     (void)ASN1_INTEGER_set(X509_get_serialNumber(i.cert), ++l->serial);
@@ -56,6 +56,8 @@ static struct identity make(
     (void)X509_gmtime_adj(X509_getm_notAfter(i.cert), seconds);
     (void)X509_NAME_add_entry_by_txt(
         subject, "CN", MBSTRING_ASC, (const unsigned char *)name, -1, -1, 0);
+    (void)X509_set_subject_name(i.cert, subject);
+    X509_NAME_free(subject);
     (void)X509_set_issuer_name(i.cert, X509_get_subject_name(signer->cert));
     (void)X509_set_pubkey(i.cert, i.key);
     if (issuer == NULL) {
