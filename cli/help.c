@@ -17,7 +17,7 @@
 
 /* The build makes this file from docs/reference/site-conf.md. */
 static const unsigned char help_site_conf[] = {
-#embed <help_site_conf.txt> suffix(, )
+#embed "help_site_conf.txt" suffix(, )
     0};
 
 enum { FLAG_COLUMNS = 27, NAME_COLUMNS = 22, TEXT_COLUMNS_MIN = 10 };

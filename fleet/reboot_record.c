@@ -26,8 +26,10 @@ static const char *const result_names[] = {[REBOOT_OPEN] = "",
     [REBOOT_OVERRULED] = "released"};
 static_assert(countof(result_names) == REBOOT_RESULTS);
 
-static const char *const verdict_names[] = {
-    [REBOOT_WAITS] = "waits", [REBOOT_PASSES] = "passes", [REBOOT_FAILS] = "fails"};
+static const char *const verdict_names[] = {[REBOOT_WAITS] = "waits",
+    [REBOOT_YIELDS] = "yields",
+    [REBOOT_PASSES] = "passes",
+    [REBOOT_FAILS] = "fails"};
 
 static const char *read_text(struct arena *a, const json_t *json, const char *name)
 {

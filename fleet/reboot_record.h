@@ -69,7 +69,12 @@ struct reboot_state {
     struct texts locks;        /* the names of the locks that the host may hold */
 };
 
-enum [[nodiscard]] reboot_verdict { REBOOT_WAITS, REBOOT_PASSES, REBOOT_FAILS };
+enum [[nodiscard]] reboot_verdict {
+    REBOOT_WAITS,
+    REBOOT_YIELDS, /* it waits for the repair of another host, which may need a reboot for that */
+    REBOOT_PASSES,
+    REBOOT_FAILS,
+};
 
 struct reboot_answer {
     int64_t step;

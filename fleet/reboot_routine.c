@@ -5,6 +5,8 @@
 #include <stdcountof.h>
 
 constexpr size_t TESTS_MAX = 4;
+/* A member that has just booted is healthy within this time. */
+constexpr int64_t YIELD_AFTER_MS = 20 * 1000;
 
 /* Jobs and members are tested twice. The first test spares the host a long wait outside its
  * balancers, and the second test comes just before the shutdown. */
@@ -97,6 +99,10 @@ void reboot_routine_step(struct reboot_state *s, enum reboot_test test, enum reb
     if (verdict == REBOOT_FAILS && s->status.phase <= REBOOT_DOWN) {
         turn_back(s, REBOOT_REFUSED, detail, now_ms);
         return;
+    }
+    if (verdict == REBOOT_YIELDS && !s->is_unproven &&
+        now_ms >= s->status.since_ms + YIELD_AFTER_MS) {
+        move(s, REBOOT_QUEUED, now_ms);
     }
     /* The agent must not let the host in while a unit fails. */
     if (s->status.phase == REBOOT_RETURNING && test != REBOOT_TEST_AGENT) {

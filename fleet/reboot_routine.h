@@ -9,6 +9,9 @@
  * Each phase has a list of *tests*. The caller runs them in their order until one does not pass,
  * and gives the verdict to reboot_routine_step. A phase ends when all its tests pass in a row.
  *
+ * A host that has long waited for the repair of another host goes back to QUEUED. The caller then
+ * frees its locks for a while, so that the other host can reboot.
+ *
  * Before the host goes down, a failure ends the reboot and frees the locks. From then on the host
  * is *unproven*: it keeps its locks and stays out until it passes, whatever else happens. For
  * example, an operator may reboot a failed host again, and cancel that reboot. The host then goes

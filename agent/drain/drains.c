@@ -191,9 +191,9 @@ void drains_claim(struct drains *d, const struct drain_wish *wish)
 }
 
 /* Its instances have left the catalog already. */
-void drains_resume(struct drains *d, struct drain_claimant who)
+void drains_resume(struct drains *d, struct drain_claimant who, struct texts barred_urls)
 {
-    host_drain_resume(d->host);
+    host_drain_resume(d->host, barred_urls);
     drain_ledger_claim(&d->ledger,
         (struct drain_claim){
             .service = xstrdup(who.service), .host = {.exists = true, .is_maintenance = true}});

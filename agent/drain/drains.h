@@ -35,7 +35,7 @@ struct drains *drains_free(struct drains *d);
 /* Does nothing if the service has its claim already. */
 void drains_claim(struct drains *d, const struct drain_wish *wish);
 /* Takes over the drain of the whole host that an earlier agent process has left for maintenance. */
-void drains_resume(struct drains *d, struct drain_claimant who);
+void drains_resume(struct drains *d, struct drain_claimant who, struct texts barred_urls);
 /* These two are as in drain_ledger.h. The second returns true if the host returns now, and has yet
  * to ask its health URL. */
 bool drains_wait(const struct drains *d, struct drain_claimant who);

@@ -173,6 +173,34 @@ bool health_urls_are_busy(const struct health_urls *h)
 
 /* ---- results ---- */
 
+struct texts health_urls_list_barred(const struct health_urls *h, struct arena *a)
+{
+    struct texts urls = {};
+
+    for (size_t i = 0; i < h->n; i++) {
+        if (h->all[i].is_barred) {
+            texts_add(a, &urls, h->all[i].url);
+        }
+    }
+    return urls;
+}
+
+void health_urls_resume(struct health_urls *h, struct health_targets targets, struct texts barred)
+{
+    for (size_t i = 0; i < targets.n; i++) {
+        if (!texts_have(barred, targets.items[i].url)) {
+            continue;
+        }
+        put(h, &targets.items[i]);
+        struct health_url_state *u = find(h, targets.items[i].url);
+
+        free(u->answer);
+        u->answer = xasprintf("%s has not answered", u->url);
+        u->result = URL_PROVEN;
+        u->is_barred = true;
+    }
+}
+
 struct health_bar health_urls_bar(const struct health_urls *h)
 {
     struct health_bar bar = {};

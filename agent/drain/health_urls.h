@@ -47,6 +47,11 @@ void health_urls_prove(struct health_urls *h);
 void health_urls_recheck(struct health_urls *h, struct health_targets targets);
 bool health_urls_are_busy(const struct health_urls *h);
 
+/* Returns the URLs that must pass again after the drain, in the arena. */
+struct texts health_urls_list_barred(const struct health_urls *h, struct arena *a);
+/* Bars those targets that are among these URLs, since an earlier agent process has proven them. */
+void health_urls_resume(struct health_urls *h, struct health_targets targets, struct texts barred);
+
 /* A URL that has not passed since a proven drain. The texts are valid until the loop runs. */
 struct health_bar {
     const char *url;    /* nullptr if there is none */

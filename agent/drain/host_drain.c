@@ -47,6 +47,7 @@ struct host_drain {
     bool outlasts_agent;
     const char *maintenance; /* as from host_drain_explain */
     int64_t away_ms;
+    struct str_list inherited_urls; /* they are barred, but the services may not know them yet */
 
     char *service, *awaited_host;
     char *why_stays, *closing_gap, *return_failure;
@@ -102,8 +103,21 @@ static void leave(struct host_drain *d)
     }
 }
 
+static void bar_inherited_urls(struct host_drain *d)
+{
+    _cleanup_str_list_ struct str_list urls = d->inherited_urls;
+    _cleanup_arena_ struct arena memory = {};
+
+    d->inherited_urls = (struct str_list){};
+    if (urls.n > 0) {
+        health_urls_resume(&d->urls, d->env.list_targets(d->env.services, &memory),
+            (struct texts){(char *const *)urls.items, urls.n});
+    }
+}
+
 static void come_back(struct host_drain *d)
 {
+    bar_inherited_urls(d);
     service_command_cancel(&d->closing);
     (void)set_text(&d->return_failure, nullptr);
     if (d->has_file) {
@@ -396,8 +410,16 @@ void host_drain_expect(struct host_drain *d, int64_t plan, const struct service 
     host_drain_wake(d);
 }
 
-void host_drain_resume(struct host_drain *d)
+struct texts host_drain_list_barred(const struct host_drain *d, struct arena *a)
 {
+    return health_urls_list_barred(&d->urls, a);
+}
+
+void host_drain_resume(struct host_drain *d, struct texts barred)
+{
+    for (size_t i = 0; i < barred.n; i++) {
+        str_list_put(&d->inherited_urls, barred.items[i]);
+    }
     d->exit = host_exit_resumed();
     d->outlasts_agent = true;
     leave(d);
@@ -516,6 +538,7 @@ struct host_drain *host_drain_free(struct host_drain *d)
     health_urls_deinit(&d->urls);
     drain_board_close(&d->board);
     str_list_deinit(&d->proposed);
+    str_list_deinit(&d->inherited_urls);
     for (size_t i = 0; i < ARRAY_SIZE(texts); i++) {
         free(texts[i]);
     }

@@ -60,8 +60,9 @@ void host_drain_set_host(struct host_drain *d, const char *name, int64_t lease);
 void host_drain_expect(struct host_drain *d, int64_t plan, const struct service *proposed);
 
 /* These serve maintenance (lasting_drain.h). The first continues the drain of an earlier agent
- * process, and a claim must follow at once. */
-void host_drain_resume(struct host_drain *d);
+ * process, and a claim must follow at once. `barred` is its result of host_drain_list_barred. */
+void host_drain_resume(struct host_drain *d, struct texts barred);
+struct texts host_drain_list_barred(const struct host_drain *d, struct arena *a);
 void host_drain_outlast(struct host_drain *d, bool outlasts_agent);
 /* Replaces the reason of the absence by a static text, or ends that with nullptr. since_ms is the
  * time since 1970 at which the host has left, or 0 if this process has seen it. */

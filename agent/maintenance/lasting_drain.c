@@ -54,16 +54,16 @@ bool lasting_drain_is_possible(const struct lasting_drain *d)
     return longest_drain_ms(d->set) > 0 || has_instances(d->set);
 }
 
-bool lasting_drain_concerns(const struct lasting_drain *d, struct texts groups)
+bool lasting_drain_is_within(const struct lasting_drain *d, struct texts groups)
 {
     service_set_for_each (e, d->set) {
         const char *group = e->feed->s->group;
 
-        if (announce_of(e)->drain_ms > 0 && group != nullptr && texts_have(groups, group)) {
-            return true;
+        if (announce_of(e)->drain_ms > 0 && (group == nullptr || !texts_have(groups, group))) {
+            return false;
         }
     }
-    return false;
+    return true;
 }
 
 /* ---- the claim ---- */
@@ -143,12 +143,14 @@ static const char *find_gap(struct lasting_drain *d)
     return gaps.reasons.n > 0 ? gaps.reasons.items[0] : nullptr;
 }
 
-static char *format(const struct lasting_drain *d)
+static char *format(struct lasting_drain *d)
 {
     json_t *json = json_object();
 
     field_set_count(json, "since_ms", d->since_ms);
     field_set_text(json, "untested", d->gap);
+    field_set_texts(
+        json, "health_urls", host_drain_list_barred(drains_host(drains_of(d)), &d->memory));
     field_set_texts(json, "failing", d->baseline.failing);
     field_set_texts(json, "partly_failing", d->baseline.partly_failing);
     field_set_texts(json, "behind", d->baseline.behind);
@@ -190,7 +192,7 @@ bool lasting_drain_load(struct lasting_drain *d)
         field_texts(&d->memory, json, "partly_failing"), field_texts(&d->memory, json, "behind")};
     d->is_out = d->is_inherited = file_exists(dir->path, STATE_DRAINED);
     if (d->is_out) {
-        drains_resume(drains_of(d), claimant);
+        drains_resume(drains_of(d), claimant, field_texts(&d->memory, json, "health_urls"));
     }
     return rc == 0 || d->is_out;
 }

@@ -36,8 +36,8 @@ bool lasting_drain_has_begun(const struct lasting_drain *d);
 
 /* Returns whether any service has a drain or an instance, so that a drain can have an effect. */
 bool lasting_drain_is_possible(const struct lasting_drain *d);
-/* Returns whether one of these groups gives the host a service with a drain. */
-bool lasting_drain_concerns(const struct lasting_drain *d, struct texts groups);
+/* Returns whether each service with a drain comes from one of these groups. */
+bool lasting_drain_is_within(const struct lasting_drain *d, struct texts groups);
 
 /* Makes the drain outlast the agent. Returns 0, or -errno with a text. */
 int lasting_drain_save(struct lasting_drain *d, struct err *reterr);

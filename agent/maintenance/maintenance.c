@@ -59,7 +59,7 @@ static bool are_tests_waived(const struct maintenance *m)
     if (reboot->result == REBOOT_OVERRULED && reboot->since_ms >= m->drain.since_ms) {
         return true;
     }
-    return pause->is_forced && m->env.pause->is_pausing && !reboot_awaits_pass(reboot);
+    return pause->is_forced && m->env.pause->is_pausing && !reboot_is_under_way(reboot);
 }
 
 static bool may_stay_in(const struct maintenance *m)
@@ -69,7 +69,7 @@ static bool may_stay_in(const struct maintenance *m)
     if (is_paused_with_drain(m)) {
         return false;
     }
-    return reboot->even_if_last || lasting_drain_concerns(&m->drain, reboot->lone_groups);
+    return reboot->even_if_last || lasting_drain_is_within(&m->drain, reboot->lone_groups);
 }
 
 static struct maintenance_facts facts_of(struct maintenance *m)
@@ -209,7 +209,8 @@ static struct reboot_answer answer_leaving(struct maintenance *m, struct arena *
         _cleanup_free_ char *detail = xasprintf(
             "waits, since %s. To accept an outage, reboot with --even-if-last", m->obstacle);
 
-        return waiting(text_keep(memory, detail));
+        return (struct reboot_answer){
+            .verdict = REBOOT_YIELDS, .detail = text_keep(memory, detail)};
     }
     if (m->machine.phase != MAINTENANCE_AWAY) {
         return waiting(absence.state == ABSENCE_WAITING ? absence.reason : nullptr);
@@ -237,6 +238,9 @@ static struct reboot_answer answer_returning(const struct maintenance *m)
     }
     if (m->machine.phase != MAINTENANCE_IN && !is_paused_with_drain(m)) {
         return waiting(nullptr);
+    }
+    if (find_bar(m) != nullptr) {
+        return failing(find_bar(m));
     }
     return (struct reboot_answer){.verdict = REBOOT_PASSES};
 }
@@ -334,6 +338,9 @@ static enum pause_drain judge_return(const struct maintenance *m, const char **r
     if (m->machine.phase == MAINTENANCE_IN) {
         *ret_trouble = find_bar(m);
         return PAUSE_DRAIN_DONE;
+    }
+    if (m->machine.phase == MAINTENANCE_RETURNING || are_tests_waived(m)) {
+        return PAUSE_DRAIN_PENDING;
     }
     if (reboot_routine_keeps_out(&m->reboot.state)) {
         *ret_trouble = "its reboot has yet to pass";

@@ -23,6 +23,12 @@ static void step_after(struct host_pause *p, uint64_t ms)
 
 /* ---- orders ---- */
 
+/* 0 stands for no end. */
+static int64_t later_end_ms(int64_t a_ms, int64_t b_ms)
+{
+    return a_ms == 0 || b_ms == 0 ? 0 : MAX(a_ms, b_ms);
+}
+
 /* Returns whether the order is newer. */
 static bool adopt(struct host_pause *p, struct bytes text)
 {
@@ -32,13 +38,17 @@ static bool adopt(struct host_pause *p, struct bytes text)
         return false;
     }
     const bool was_drained = p->order.is_set && p->order.drains;
+    const int64_t drained_until_ms = p->order.until_ms;
 
     p->was_paused = p->order.is_set;
     arena_deinit(&p->memory);
     p->order = operator_hold_parse(&p->memory, text);
     p->order.is_set = operator_hold_is_active(&p->order, (int64_t)clock_wall_ms());
     /* A colleague's further pause must not let visitors in during the maintenance. */
-    p->order.drains = p->order.is_set && (p->order.drains || was_drained);
+    if (p->order.is_set && !p->order.drains && was_drained) {
+        p->order.drains = true;
+        p->order.until_ms = later_end_ms(p->order.until_ms, drained_until_ms);
+    }
     p->is_pausing = p->order.is_set || p->is_started;
     return true;
 }

@@ -125,7 +125,7 @@ static int find_targets(struct fleet_reboot *f, json_t *hosts, struct err *reter
         }
         LIST_ADD(f->targets, f->n) = (struct reboot_target){.name = name,
             .group = text_keep(&f->memory, record->head.groups.items[0]),
-            .is_holder = texts_have(holders, name),
+            .is_holder = texts_have(holders, name) && reboot_awaits_pass(&record->head.reboot),
             .has_member = record->head.is_beside_member,
             .is_own = is_own};
         r = is_own ? reboot_fleet_refuse_job(reterr) : 0;
@@ -168,6 +168,7 @@ static char *command_for_rest(const struct fleet_reboot *f, size_t first)
         strbuf_printf(&text, " %s", word);
     }
     strbuf_append_str(&text, order->if_required ? " --if-required" : "");
+    strbuf_append_str(&text, order->even_if_last ? " --even-if-last" : "");
     if (order->reason[0] != '\0') {
         strbuf_printf(&text, " -m %s", reason);
     }

@@ -15,19 +15,24 @@
 constexpr uint64_t LOOK_MIN_MS = 20;
 constexpr uint64_t LOOK_MAX_MS = 2000;
 constexpr uint64_t LOOKS_PER_WAIT = 10;
+/* The host may have lost the store or its permission. It must not stay out for that. */
+constexpr uint64_t UNSEEN_ORDER_MS = UINT64_C(3) * REBOOT_ORDER_TTL_S * 1000;
+/* A waiting host has tried its locks several times by then. */
+constexpr uint64_t YIELD_MS = 5 * LOOK_MAX_MS;
 
 struct local_run {
     struct reboot_host *host;
-    const char *order_key;  /* of an order from the store; else nullptr */
-    char *detail;           /* owned; the state borrows it */
-    char *printed, *logged; /* owned; the last sentences, or nullptr */
-    uint64_t phase_began_ms, looked_ms;
+    const char *order_key;   /* of an order from the store; else nullptr */
+    char *detail;            /* owned; the state borrows it */
+    char *logged;            /* owned; the last sentence in the log, or nullptr */
+    struct str_list printed; /* a waiting host repeats its steps */
+    uint64_t phase_began_ms, looked_ms, order_seen_ms;
 };
 
 static void local_run_deinit(struct local_run *run)
 {
     free(run->detail);
-    free(run->printed);
+    str_list_deinit(&run->printed);
     free(run->logged);
 }
 
@@ -51,7 +56,7 @@ static int read_order(const struct reboot_host *h, const char *key, struct arena
 
 enum order_state { ORDER_STANDS, ORDER_UNKNOWN, ORDER_GONE };
 
-static enum order_state look_at_order(const struct local_run *run, int64_t order_ms)
+static enum order_state look_at_order(struct local_run *run, int64_t order_ms)
 {
     _cleanup_arena_ struct arena memory = {};
     struct reboot_order order = {};
@@ -63,8 +68,9 @@ static enum order_state look_at_order(const struct local_run *run, int64_t order
         return ORDER_STANDS;
     }
     if (read_order(run->host, run->order_key, &memory, &order, nullptr) != 0) {
-        return ORDER_UNKNOWN;
+        return clock_boot_ms() < run->order_seen_ms + UNSEEN_ORDER_MS ? ORDER_UNKNOWN : ORDER_GONE;
     }
+    run->order_seen_ms = clock_boot_ms();
     return order.since_ms == order_ms ? ORDER_STANDS : ORDER_GONE;
 }
 
@@ -94,10 +100,12 @@ static bool belongs_in_log(const struct reboot_state *s)
 static void report(struct local_run *run)
 {
     struct reboot_host *h = run->host;
+    _cleanup_free_ char *sentence = reboot_status_sentence(&h->state.status);
     _cleanup_err_ struct err e = {};
 
-    if (renew(&run->printed, &h->state.status)) {
-        text_printf(h->cli->format == OUTPUT_JSON ? stderr : stdout, "%s\n", run->printed);
+    if (!str_list_has(&run->printed, sentence)) {
+        str_list_put(&run->printed, sentence);
+        text_printf(h->cli->format == OUTPUT_JSON ? stderr : stdout, "%s\n", sentence);
         (void)fflush(stdout);
     }
     /* `systemctl reboot` may fail after the entry has been written. */
@@ -128,21 +136,25 @@ static void run_tests(struct local_run *run)
             break;
         }
     }
+    const enum reboot_phase phase = h->state.status.phase;
+    const bool is_final = phase == REBOOT_DOWN || phase == REBOOT_RELEASING;
+
     /* A signal may have ended a program of the test. */
-    if (h->state.status.phase != REBOOT_RELEASING && rpc_pause(h->cli->rpc, 0) != 0) {
+    if (!is_final && rpc_pause(h->cli->rpc, 0) != 0) {
         return;
     }
-    if (verdict != REBOOT_PASSES && h->state.status.phase != REBOOT_DOWN) {
+    if (verdict != REBOOT_PASSES && phase != REBOOT_DOWN) {
         reboot_host_free_jobs(h);
     }
-    if (h->state.status.phase != REBOOT_RELEASING) {
-        _cleanup_free_ char *old = run->detail;
-
+    /* The state keeps the detail of a refusal while it frees the locks. */
+    if (phase != REBOOT_RELEASING) {
+        free(run->detail);
         run->detail = why.text != nullptr ? xstrdup(why.text) : nullptr;
-        reboot_routine_step(&h->state, *test, verdict, run->detail, now_ms());
-        return;
     }
-    reboot_routine_step(&h->state, *test, verdict, nullptr, now_ms());
+    reboot_routine_step(&h->state, *test, verdict, run->detail, now_ms());
+    if (phase > REBOOT_QUEUED && h->state.status.phase == REBOOT_QUEUED) {
+        h->yields_until_ms = clock_boot_ms() + YIELD_MS;
+    }
 }
 
 static void take_step(struct local_run *run)
@@ -239,7 +251,7 @@ static void load_state(struct reboot_host *h)
 /* ---- a new order ---- */
 
 /* Returns false if the order has ended while another process was running the routine. */
-static bool await_routine(const struct local_run *run, int64_t order_ms)
+static bool await_routine(struct local_run *run, int64_t order_ms)
 {
     struct reboot_host *h = run->host;
 
@@ -324,6 +336,7 @@ int reboot_local_obey(struct reboot_host *h, const char *group)
     if (r != 0) {
         return cmd_fail(r, &e);
     }
+    run.order_seen_ms = clock_boot_ms();
     if (order.since_ms == 0 || !await_routine(&run, order.since_ms)) {
         return EXIT_DONE;
     }

@@ -18,7 +18,8 @@ constexpr int LOOK_MS = 5;
 #define WORDS(...) ((const char *const[]){__VA_ARGS__, nullptr})
 #define OWN_UNITS "decree-reboot"
 
-/* Returns the exit code, or -ECHILD with a text. The errors of the program go to standard error. */
+/* Returns the exit code, or -ECHILD with a text. The errors of the program go to standard error.
+ * A signal ends the program, unless rpc is nullptr. */
 static int run(struct rpc *rpc, const char *const *argv, struct strbuf *out, struct err *reterr)
 {
     _cleanup_close_ int in = open("/dev/null", O_RDONLY | O_CLOEXEC);
@@ -29,7 +30,7 @@ static int run(struct rpc *rpc, const char *const *argv, struct strbuf *out, str
     if (pid < 0) {
         return pid;
     }
-    while (waitpid(pid, &status, WNOHANG) == 0) {
+    while (waitpid(pid, &status, rpc != nullptr ? WNOHANG : 0) == 0) {
         if (rpc_pause(rpc, LOOK_MS) != 0) {
             (void)kill(pid, SIGKILL);
         }
@@ -140,12 +141,23 @@ enum reboot_verdict reboot_system_prepare_boot(struct rpc *rpc, struct err *why)
     return REBOOT_PASSES;
 }
 
-/* The shutdown may end systemctl itself, so no signal counts as a failure. */
-enum reboot_verdict reboot_system_shut_down(struct rpc *rpc, struct err *why)
+static bool is_system_in(const char *state)
 {
-    const int code = run(rpc, WORDS("systemctl", "reboot"), nullptr, why);
+    _cleanup_strbuf_ struct strbuf out = {};
 
-    if (code == 0 || rpc_pause(rpc, 1000) != 0) {
+    (void)run(nullptr, WORDS("systemctl", "is-system-running"), &out, nullptr);
+    struct bytes rest = strbuf_bytes(&out);
+
+    return bytes_is(bytes_cut(&rest, '\n'), state);
+}
+
+/* The state says already that the host goes down, so no signal to this process stops the command.
+ * The shutdown may end the command itself. */
+enum reboot_verdict reboot_system_shut_down(struct err *why)
+{
+    const int code = run(nullptr, WORDS("systemctl", "reboot"), nullptr, why);
+
+    if (code == 0 || is_system_in("stopping")) {
         err_clear(why);
         return REBOOT_WAITS;
     }
@@ -159,15 +171,9 @@ enum reboot_verdict reboot_system_shut_down(struct rpc *rpc, struct err *why)
 }
 
 /* "degraded" says that some unit has failed, which has a test of its own. */
-enum reboot_verdict reboot_system_await_boot(struct rpc *rpc, struct err *why)
+enum reboot_verdict reboot_system_await_boot(struct err *why)
 {
-    _cleanup_strbuf_ struct strbuf out = {};
-
-    (void)run(rpc, WORDS("systemctl", "is-system-running"), &out, nullptr);
-    struct bytes rest = strbuf_bytes(&out);
-    const struct bytes state = bytes_cut(&rest, '\n');
-
-    if (bytes_is(state, "running") || bytes_is(state, "degraded")) {
+    if (is_system_in("running") || is_system_in("degraded")) {
         return REBOOT_PASSES;
     }
     (void)err_set(why, CMD_SAID_NO, "waits for the end of the boot; see systemctl list-jobs");

@@ -1,5 +1,6 @@
 /* What the routine of a reboot asks of the operating system. Each function runs a program, such as
- * systemctl, and sets a text in `why` unless it passes. A signal ends the program. */
+ * systemctl, and sets a text in `why` unless it passes. If a function has an rpc, a signal ends
+ * the program. */
 #ifndef DECREE_CLI_REBOOT_SYSTEM_H
 #define DECREE_CLI_REBOOT_SYSTEM_H
 
@@ -11,8 +12,8 @@
 int reboot_system_is_required(struct rpc *rpc, bool *ret, struct err *reterr);
 /* Enables REBOOT_UNIT_DONE, and makes sure that it would go on with the routine. */
 enum reboot_verdict reboot_system_prepare_boot(struct rpc *rpc, struct err *why);
-enum reboot_verdict reboot_system_shut_down(struct rpc *rpc, struct err *why);
-enum reboot_verdict reboot_system_await_boot(struct rpc *rpc, struct err *why);
+enum reboot_verdict reboot_system_shut_down(struct err *why);
+enum reboot_verdict reboot_system_await_boot(struct err *why);
 /* The names lie in the arena. */
 enum reboot_verdict reboot_system_list_failed(
     struct rpc *rpc, struct arena *a, struct texts *ret, struct err *why);

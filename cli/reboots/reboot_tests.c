@@ -16,6 +16,8 @@
 
 /* An upgrade restarts the agent, and a boot starts it late. */
 constexpr uint64_t AGENT_PATIENCE_MS = 60 * 1000;
+/* A program may answer only some seconds after its unit has started. */
+constexpr uint64_t COMMAND_PATIENCE_MS = 15 * 1000;
 /* A frequent job leaves only short gaps between its runs. */
 constexpr int JOB_LOOK_MS = 20;
 constexpr int JOB_LOOKS = 100;
@@ -46,33 +48,44 @@ static enum reboot_verdict verdict_of(int outcome, const struct err *e)
 
 /* ---- members ---- */
 
-static bool is_own_url(const char *url)
+/* A single etcd may keep its default URL on localhost, although it runs on another host. */
+static bool is_own_url(const char *url, bool counts_loopback)
 {
     _cleanup_address_ struct address a = {};
     _cleanup_str_list_ struct str_list ipv4 = address_list_own(AF_INET, false);
     _cleanup_str_list_ struct str_list ipv6 = address_list_own(AF_INET6, false);
 
-    if (url == nullptr || address_parse(url, ADDRESS_ENDPOINT, &a, nullptr) < 0 ||
-        a.host == nullptr) {
+    if (url == nullptr || address_parse(url, ADDRESS_ENDPOINT, &a, nullptr) < 0) {
         return false;
     }
-    if (address_is_loopback(&a) || strcmp(a.host, address_host_name()) == 0) {
+    if (a.host == nullptr || address_is_loopback(&a)) {
+        return counts_loopback;
+    }
+    if (strcmp(a.host, address_host_name()) == 0) {
         return true;
     }
     return str_list_has(&ipv4, a.host) || str_list_has(&ipv6, a.host);
 }
 
+static bool is_own_member(const json_t *member)
+{
+    v3_for_each (url, json_object_get(member, "peerURLs")) {
+        if (is_own_url(json_string_value(url), false)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A member of etcd is known only by its address. */
 static bool has_member(const struct cli *cli, const json_t *members)
 {
-    if (cli->standing == CLI_OF_MEMBER || strncmp(cli->endpoints, "unix:", strlen("unix:")) == 0) {
+    if (cli->standing == CLI_OF_MEMBER || is_own_url(rpc_endpoint(cli->rpc), true)) {
         return true;
     }
     v3_for_each (member, members) {
-        v3_for_each (url, json_object_get(member, "peerURLs")) {
-            if (is_own_url(json_string_value(url))) {
-                return true;
-            }
+        if (is_own_member(member)) {
+            return true;
         }
     }
     return false;
@@ -134,12 +147,13 @@ static enum reboot_verdict test_members(const struct reboot_host *h, struct err 
     const int r = member_list(h->cli->rpc, &members, why);
 
     v3_for_each (member, members) {
-        if (json_array_size(members) > 1 && !member_is_learner(member) &&
-            !is_healthy(h->cli->rpc, member)) {
+        const bool is_other = json_array_size(members) > 1 && !is_own_member(member);
+
+        if (is_other && !member_is_learner(member) && !is_healthy(h->cli->rpc, member)) {
             (void)err_set(why, CMD_SAID_NO,
                 "waits until the member %s is healthy, or the store could lose its quorum",
                 v3_text(member, "name"));
-            return REBOOT_WAITS;
+            return REBOOT_YIELDS;
         }
     }
     return verdict_of(r, why);
@@ -151,6 +165,13 @@ static enum reboot_verdict test_members(const struct reboot_host *h, struct err 
 static enum reboot_verdict test_lock(struct reboot_host *h, struct err *why)
 {
     _cleanup_arena_ struct arena memory = {};
+
+    if (clock_boot_ms() < h->yields_until_ms) {
+        /* The next look tries again. */
+        (void)reboot_locks_free(h->cli, h->state.locks, why);
+        (void)err_set(why, CMD_SAID_NO, "%s", h->state.status.detail);
+        return REBOOT_WAITS;
+    }
     int r = reboot_host_meet_cluster(h, why);
 
     if (r != 0) {
@@ -287,13 +308,26 @@ static enum reboot_verdict test_units(const struct reboot_host *h, struct err *w
     return REBOOT_FAILS;
 }
 
+static enum reboot_verdict test_command(struct reboot_host *h, struct err *why)
+{
+    if (h->command == nullptr || reboot_system_run(h->cli->rpc, h->command, why) == REBOOT_PASSES) {
+        h->command_fails_ms = 0;
+        return REBOOT_PASSES;
+    }
+    if (h->command_fails_ms == 0) {
+        h->command_fails_ms = clock_boot_ms();
+    }
+    return clock_boot_ms() < h->command_fails_ms + COMMAND_PATIENCE_MS ? REBOOT_WAITS
+                                                                       : REBOOT_FAILS;
+}
+
 static enum reboot_verdict shut_down(struct reboot_host *h, struct err *why)
 {
     if (h->has_shut_down) {
         return REBOOT_WAITS;
     }
     h->has_shut_down = true;
-    return reboot_system_shut_down(h->cli->rpc, why);
+    return reboot_system_shut_down(why);
 }
 
 enum reboot_verdict reboot_host_test(struct reboot_host *h, enum reboot_test test, struct err *why)
@@ -318,12 +352,11 @@ enum reboot_verdict reboot_host_test(struct reboot_host *h, enum reboot_test tes
     case REBOOT_TEST_SHUTDOWN:
         return shut_down(h, why);
     case REBOOT_TEST_BOOT:
-        return reboot_system_await_boot(h->cli->rpc, why);
+        return reboot_system_await_boot(why);
     case REBOOT_TEST_UNITS:
         return test_units(h, why);
     case REBOOT_TEST_COMMAND:
-        return h->command != nullptr ? reboot_system_run(h->cli->rpc, h->command, why)
-                                     : REBOOT_PASSES;
+        return test_command(h, why);
     case REBOOT_TEST_UNLOCK:
         return verdict_of(reboot_locks_free(h->cli, h->state.locks, why), why);
     }

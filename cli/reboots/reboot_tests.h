@@ -14,12 +14,13 @@ struct reboot_host {
     struct reboot_lock_wish wish; /* the caller sets `name` and `n_holders` */
     const char *const *command;   /* the operator's test after the boot; or nullptr */
     struct arena memory;          /* of the state and the wish */
+    uint64_t yields_until_ms;     /* by clock_boot_ms; so long it holds no lock */
 
     /* Private. */
     bool knows_cluster; /* the wish is complete */
     bool has_prepared, has_shut_down;
     int jobs_fd;
-    uint64_t no_agent_since_ms;
+    uint64_t no_agent_since_ms, command_fails_ms;
 };
 
 /* Returns 0, or -errno with a text. Call reboot_host_deinit in both cases. */

@@ -11,13 +11,15 @@
 constexpr int LOOK_MS = 200;
 constexpr uint64_t BEGIN_MS = 60 * 1000; /* a running agent has started the routine by then */
 
+/* A host that waits for another host repeats its steps, which is no progress. */
 static void say(struct reboot_turn *t, char *line_consume)
 {
-    _cleanup_free_ char *old = t->line;
     _cleanup_free_ char *line = text_escaped(bytes_str(line_consume));
 
+    free(t->line);
     t->line = line_consume;
-    if (old == nullptr || strcmp(old, t->line) != 0) {
+    if (!str_list_has(&t->said, t->line)) {
+        str_list_put(&t->said, t->line);
         t->news_ms = clock_boot_ms();
         text_printf(t->cli->format == OUTPUT_JSON ? stderr : stdout, "%-*s  %5s  %s\n",
             t->name_width, t->target->name, text_age((int64_t)(t->news_ms - t->began_ms)).text,
@@ -71,7 +73,8 @@ static int look_at_holders(struct reboot_turn *t)
 /* The hosts of different groups may have no lock in common, so the command looks at all locks. */
 static int await_other_hosts(struct reboot_turn *t)
 {
-    int r = look_at_holders(t);
+    /* Several hosts may have failed, and each may need another reboot for its repair. */
+    int r = t->target->is_holder ? 0 : look_at_holders(t);
 
     while (r == V3_UNREACHABLE && !is_overdue(t)) {
         r = rpc_idle(t->cli->rpc, LOOK_MS);
@@ -220,5 +223,6 @@ enum turn_end reboot_turn_take(struct reboot_turn *t)
     }
     (void)session_free(session);
     free(TAKE_PTR(t->line));
+    str_list_deinit(&t->said);
     return end;
 }

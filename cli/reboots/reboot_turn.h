@@ -6,6 +6,7 @@
 
 #include "commands.h"
 #include "reboot_order_list.h"
+#include "str_list.h"
 
 enum [[nodiscard]] turn_end {
     TURN_REBOOTED,
@@ -31,6 +32,7 @@ struct reboot_turn {
     /* Private. */
     uint64_t began_ms, news_ms;
     char *line;
+    struct str_list said;
 };
 
 enum turn_end reboot_turn_take(struct reboot_turn *t);

@@ -8,7 +8,7 @@
 
 /* The build makes this file from the files in browser/. */
 static const uint8_t html[] = {
-#embed <status_page.html> suffix(, )
+#embed "status_page.html" suffix(, )
     0};
 
 /* Appends the hash of the text between two tags, as a source in a policy. */

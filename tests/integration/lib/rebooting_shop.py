@@ -23,7 +23,8 @@ SYSTEMCTL = f"""#!/bin/sh
 NOTE_START = "[Service]\nExecStartPre=sh -c 'test -e /run/decree/drained && echo out >>/srv/starts || echo in >>/srv/starts'\n"
 # The search for leaks needs ptrace. It also hangs if the SIGCONT of a shutdown hits it.
 FOR_TESTS = "[Service]\nRestartSec=500ms\nEnvironment=ASAN_OPTIONS=detect_leaks=0\n"
-FAILS_AFTER_UPGRADE = NGINX.replace("location / {", "location / { if (-f /etc/bad-upgrade) { return 500; }")
+FAILS_AFTER_UPGRADE = NGINX.replace("location / {", "location / { if (-f /etc/bad-upgrade) { return 500; }").replace(
+    "open_file_cache off;", "open_file_cache off; if (-f /etc/bad-health) { return 503; }")
 
 
 class Server(RebootingHost):

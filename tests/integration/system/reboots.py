@@ -43,6 +43,7 @@ class ByCommand(RebootingShop):
         self.open_servers(n_members=1, n_agents=2)
         web1, web2, web3 = self.webs
         harms = {"a program fails": ("touch /etc/bad-upgrade", "shop does not work", "rm /etc/bad-upgrade"),
+                 "the health URL fails": ("touch /etc/bad-health", "/health answers 503", "rm /etc/bad-health"),
                  "a unit fails": (BROKEN_UNIT, "broken.service failed", "systemctl disable broken; systemctl reset-failed")}
         for harm, (web2.upgrade, words, repair) in harms.items():
             with self.subTest(harm), self.visitors(after=[web1, web3]) as answers:
@@ -69,7 +70,7 @@ class ByCommand(RebootingShop):
             web2.start_again()
             self.decree("reboot web3 --yes")
         self.assertEqual((answers["lost"], answers.get("web2 first")), (0, None))
-        self.assertEqual(self.order_of_boots, ["web2"] * 3 + ["web3"])
+        self.assertEqual(self.order_of_boots, ["web2"] * 4 + ["web3"])
 
     def test_a_host_that_should_not_reboot_keeps_serving(self):
         self.open_servers(n_members=1, n_agents=1)
@@ -134,6 +135,17 @@ class ByUnit(RebootingShop):
             for host in self.webs:
                 self.await_state(host, "rebooted")
         self.assertEqual((answers["lost"], sorted(self.order_of_boots)), (0, ["web1", "web2", "web3"]))
+
+    def test_the_last_well_host_lets_a_broken_host_reboot_first(self):
+        self.open_servers(n_members=1, n_agents=1)
+        web1, web2 = self.webs
+        web2.run("systemctl stop app")
+        wait(self.first, "decree hosts --state down | grep web2")
+        web1.run(UPGRADE)
+        wait(web1, "journalctl -u decree-reboot | grep 'no other host'")
+        self.decree("reboot web2 --yes")
+        self.await_state(web1, "rebooted")
+        self.assertEqual(self.order_of_boots, ["web2", "web1"])
 
     def test_neither_a_power_cut_nor_a_kill_leaves_a_lock_or_a_drain(self):
         self.open_servers(n_members=1, n_agents=1)

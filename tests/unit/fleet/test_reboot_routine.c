@@ -153,6 +153,23 @@ TEST(reboot_routine, a_unit_that_fails_late_keeps_the_agent_from_letting_the_hos
     assert_true(reboot_routine_keeps_out(&h.state));
 }
 
+TEST(reboot_routine, only_a_host_without_a_boot_to_prove_yields_to_another_host)
+{
+    constexpr int64_t HOUR_MS = 3'600'000;
+
+    for (int is_unproven = 0; is_unproven <= 1; is_unproven++) {
+        _cleanup_(host_deinit) struct host h = {.state.is_unproven = is_unproven,
+            .bad_test = REBOOT_TEST_MEMBERS,
+            .bad_verdict = REBOOT_YIELDS};
+
+        order(&h);
+        assert_string_equal(run(&h), "checking");
+        h.now_ms += HOUR_MS;
+        step(&h);
+        assert_int_equal(h.state.status.phase, is_unproven ? REBOOT_CHECKING : REBOOT_QUEUED);
+    }
+}
+
 static void take_event(struct host *h, uint64_t dice)
 {
     enum { BOOT, CANCEL, ORDER, BREAK, REPAIR, KINDS = 12 };
@@ -199,4 +216,5 @@ TEST_MAIN(UNIT(reboot_routine, a_good_host_reboots_once_and_frees_its_lock),
     UNIT(reboot_routine, each_test_before_the_shutdown_can_delay_or_refuse_it),
     UNIT(reboot_routine, each_test_after_the_boot_keeps_the_lock_until_the_repair),
     UNIT(reboot_routine, a_unit_that_fails_late_keeps_the_agent_from_letting_the_host_in),
+    UNIT(reboot_routine, only_a_host_without_a_boot_to_prove_yields_to_another_host),
     UNIT(reboot_routine, no_history_frees_an_untested_host_or_leaves_a_lock_behind))
