@@ -414,6 +414,9 @@ static int load_pause(struct agent *a, struct err *reterr)
 
 /* ---- start ---- */
 
+/* A block of this size gets its own mapping, and so returns to the kernel when it is freed. */
+constexpr int OWN_MAPPING_BYTES = 512 * 1024;
+
 static void do_nothing(uv_work_t *work)
 {
     (void)work;
@@ -428,6 +431,9 @@ static void start_threads(struct agent *a)
     bool is_ours = getenv(variable) == NULL;
 
     (void)mallopt(M_ARENA_MAX, 2); /* not a heap for each thread */
+    /* Otherwise glibc raises this limit to the largest freed block, and keeps such blocks for good.
+     */
+    (void)mallopt(M_MMAP_THRESHOLD, OWN_MAPPING_BYTES);
     (void)setenv(variable, "16", 0);
     (void)uv_queue_work(&a->loop, &a->first_job, do_nothing, NULL);
     if (is_ours) {

@@ -250,14 +250,29 @@ struct loaded_copy {
     uint32_t digest;
 };
 
+/* A file that makes up most of its bundle is not copied out of it. Returns NULL after a failure. */
+static struct buf *read_copy(struct loader *l, const char *path, struct err *reterr)
+{
+    const struct config_text *file = l->bundle != NULL ? loader_find_text(l, path) : NULL;
+    const bool fits = file != NULL && file->text.len <= CONFIG_COPY_MAX;
+    struct buf *shared = fits ? buf_main_part(l->bundle->packed, file->text) : NULL;
+
+    if (shared != NULL) {
+        return shared;
+    }
+    struct strbuf text = strbuf_begin_buf(0);
+    const int rc = loader_read(l, path, CONFIG_COPY_MAX, &text, reterr);
+    struct buf *bytes = strbuf_take_buf(&text);
+
+    return rc < 0 ? buf_unref(bytes) : bytes;
+}
+
 /* Returns NULL with a text. The copy belongs to the loader. */
 static const struct loaded_copy *load_copy(struct loader *l, const char *path, struct err *reterr)
 {
     const uint64_t hash = bytes_hash(bytes_str(path));
-    struct strbuf text;
     struct loaded_copy *c;
     struct buf *bytes;
-    int rc;
 
     for (struct hmap_node *n = hmap_first(&l->copies, hash); n != NULL; n = hmap_next_same(n)) {
         c = container_of(n, struct loaded_copy, node);
@@ -265,11 +280,8 @@ static const struct loaded_copy *load_copy(struct loader *l, const char *path, s
             return c;
         }
     }
-    text = strbuf_begin_buf(0);
-    rc = loader_read(l, path, CONFIG_COPY_MAX, &text, reterr);
-    bytes = strbuf_take_buf(&text);
-    if (rc < 0) {
-        buf_unref(bytes);
+    bytes = read_copy(l, path, reterr);
+    if (bytes == NULL) {
         return NULL;
     }
     c = xmalloc(sizeof(*c));

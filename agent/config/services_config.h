@@ -25,6 +25,7 @@ struct config_bundle {
     const char *group;
     const struct config_text *files;
     size_t n;
+    struct buf *packed; /* has the texts of all files, which services may then share; or NULL */
 };
 
 /* Nothing in here needs to outlive services_config_load. */

@@ -112,17 +112,21 @@ int64_t host_site_written_at(const struct host_site *s, int64_t plan)
 
 void host_site_encode(const struct host_site *s, struct strbuf *out)
 {
-    _cleanup_strbuf_ struct strbuf body = {0};
+    const size_t start = out->len;
+    _cleanup_strbuf_ struct strbuf crc = {0};
 
-    enc_u8(&body, FORMAT);
-    enc_u64(&body, (uint64_t)s->read_revision);
-    enc_u64(&body, (uint64_t)s->written_revision);
+    enc_u32(out, 0);
+    const size_t body = out->len;
+
+    enc_u8(out, FORMAT);
+    enc_u64(out, (uint64_t)s->read_revision);
+    enc_u64(out, (uint64_t)s->written_revision);
     for (size_t i = 0; i < s->n; i++) {
-        enc_bytes(&body, bytes_str(s->groups[i]));
-        enc_bytes(&body, bundle_of(s, i));
+        enc_bytes(out, bytes_str(s->groups[i]));
+        enc_bytes(out, bundle_of(s, i));
     }
-    enc_u32(out, crc32c(0, body.data, body.len));
-    strbuf_append_bytes(out, strbuf_bytes(&body));
+    enc_u32(&crc, crc32c(0, out->data + body, out->len - body));
+    memcpy(out->data + start, crc.data, crc.len);
 }
 
 bool host_site_decode(struct bytes saved, struct host_site *ret)
@@ -157,7 +161,7 @@ int host_site_load(const struct host_site *s, struct config_sources from,
     int rc = 0;
 
     for (size_t i = 0; i < s->n; i++) {
-        if (s->bundles[i] != NULL && !tree_unpack(&files[i], bundle_of(s, i))) {
+        if (s->bundles[i] != NULL && !tree_unpack_borrowing(&files[i], bundle_of(s, i))) {
             rc = err_set(reterr, -EBADMSG,
                 "the services of the group %s have an unknown format: upgrade this host",
                 s->groups[i]);
@@ -167,7 +171,7 @@ int host_site_load(const struct host_site *s, struct config_sources from,
             texts[i][j] = (struct config_text){
                 (const char *)files[i].entries[j].key.data, files[i].entries[j].value};
         }
-        bundles[i] = (struct config_bundle){s->groups[i], texts[i], files[i].n};
+        bundles[i] = (struct config_bundle){s->groups[i], texts[i], files[i].n, s->bundles[i]};
     }
     from.host.groups = (const char *const *)s->groups;
     from.bundles = bundles;

@@ -188,6 +188,12 @@ static bool take_site(struct site_follower *s, struct site_result *result,
     if (is_new && s->env.load(s->env.data, &result->site, config, reterr) < 0) {
         return false;
     }
+    /* The services share their large files with the former bundles, so equal bundles would only
+     * double the memory. */
+    for (size_t i = 0; i < former.n && !is_new; i++) {
+        (void)buf_unref(result->site.bundles[i]);
+        result->site.bundles[i] = former.bundles[i] != NULL ? buf_ref(former.bundles[i]) : NULL;
+    }
     has_other_keys = is_new || is_ahead != s->is_ahead;
     *ret = (struct site_news){.config = is_new ? config : NULL,
         .needs_other_notices = has_other_keys || result->may_watch != (s->n_layers > 0),

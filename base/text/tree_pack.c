@@ -14,19 +14,32 @@ void tree_pack(const struct tree *t, struct strbuf *out)
     }
 }
 
-bool tree_unpack(struct tree *t, struct bytes packed)
+static bool unpack(struct tree *t, struct bytes packed, bool borrows)
 {
     struct dec d = dec_make(packed);
 
     d.bad = dec_u8(&d) != FORMAT;
     while (!d.bad && dec_left(&d) > 0) {
-        struct tree_entry e = {.key = dec_bytes(&d)};
+        const struct bytes key = dec_bytes(&d), value = dec_bytes(&d);
 
-        e.value = dec_bytes(&d);
-        if (!d.bad) {
-            tree_add(t, e);
+        if (d.bad) {
+            break;
+        }
+        tree_add(t, (struct tree_entry){.key = key, .value = borrows ? (struct bytes){0} : value});
+        if (borrows) {
+            t->entries[t->n - 1].value = value;
         }
     }
     (void)tree_sort(t);
     return !d.bad;
+}
+
+bool tree_unpack(struct tree *t, struct bytes packed)
+{
+    return unpack(t, packed, false);
+}
+
+bool tree_unpack_borrowing(struct tree *t, struct bytes packed)
+{
+    return unpack(t, packed, true);
 }

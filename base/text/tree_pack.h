@@ -10,5 +10,7 @@ void tree_pack(const struct tree *t, struct strbuf *out);
 /* Adds the entries of untrusted bytes, and sorts. Returns false for corrupt bytes or a later
  * format. */
 bool tree_unpack(struct tree *t, struct bytes packed);
+/* The same, but the values stay in `packed`, and end with no NUL. */
+bool tree_unpack_borrowing(struct tree *t, struct bytes packed);
 
 #endif

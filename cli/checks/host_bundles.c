@@ -218,7 +218,7 @@ struct config_bundle host_bundles_get(struct host_bundles *all, const char *host
     all->texts[find_definition(all)].text = strbuf_bytes(&all->definition);
     n = add_texts(all, n, seek(g, below), seek_behind(g, own));
     n = add_texts(all, n, seek_behind(g, SERVICE_HOSTS_DIRECTORY), g->n_texts);
-    return (struct config_bundle){g->name, all->texts, n};
+    return (struct config_bundle){g->name, all->texts, .n = n};
 }
 
 void host_bundles_deinit(struct host_bundles *all)

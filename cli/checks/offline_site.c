@@ -214,7 +214,7 @@ void offline_load(const struct offline *o, const struct host_facts *host, const 
         const struct site_group *g = site_find_group(&o->site, host->groups[i]);
 
         if (g != NULL) {
-            bundles[from.n_bundles++] = (struct config_bundle){g->name, g->texts, g->n_texts};
+            bundles[from.n_bundles++] = (struct config_bundle){g->name, g->texts, .n = g->n_texts};
         }
     }
     (void)services_config_load(&from, ret, NULL); /* only local files can fail as a whole */

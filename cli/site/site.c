@@ -387,7 +387,7 @@ static void add_service(struct site *s, struct site_group *g, const struct servi
 
 static int load_services(struct site *s, struct site_group *g, struct err *reterr)
 {
-    const struct config_bundle bundle = {g->name, g->texts, g->n_texts};
+    const struct config_bundle bundle = {g->name, g->texts, .n = g->n_texts};
     const struct config_sources from = {
         .host.name = SITE_ANY_HOST, .bundles = &bundle, .n_bundles = 1, .is_elsewhere = true};
     const struct services_config *c = g->config;

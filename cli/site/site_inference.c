@@ -98,7 +98,7 @@ static bool rewrite(struct site_section x, const char *text, struct strbuf *out)
 static void rewrite_group(
     struct site *s, const struct site_group *g, struct bytes marks, struct tree *ret_files)
 {
-    const struct config_bundle bundle = {g->name, g->texts, g->n_texts};
+    const struct config_bundle bundle = {g->name, g->texts, .n = g->n_texts};
     const struct config_sources from = {.host.name = SITE_ANY_HOST,
         .bundles = &bundle,
         .n_bundles = 1,

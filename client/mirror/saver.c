@@ -34,6 +34,7 @@ static void on_written(uv_work_t *work, int status)
 
     decree_assert(status == 0); /* never canceled */
     s->is_busy = false;
+    strbuf_deinit(&s->bytes); /* a site may have many megabytes */
     if (s->err.text != NULL) {
         log_warn("cannot save the known keys: %s", s->err.text);
         err_clear(&s->err);
@@ -42,7 +43,6 @@ static void on_written(uv_work_t *work, int status)
 
 static void take_bytes(struct saver *s)
 {
-    strbuf_clear(&s->bytes);
     s->encode(s->data, &s->bytes);
 }
 

@@ -21,7 +21,7 @@ static struct services_config load_for(
 {
     const struct config_text files[] = {{"conf.d/s.conf", bytes_str(conf)},
         {"templates/a", bytes_str(a)}, {"templates/sub/part", bytes_str(part)}};
-    const struct config_bundle bundle = {"web", files, ARRAY_SIZE(files)};
+    const struct config_bundle bundle = {"web", files, .n = ARRAY_SIZE(files)};
     struct services_config c;
 
     assert_int_equal(
@@ -175,7 +175,7 @@ TEST(bundles, two_groups_share_neither_a_name_nor_a_file)
 {
     const struct config_text files[] = {{"templates/a", {0}}, {"conf.d/s.conf", BYTES_INIT(FILE_A)},
         {"conf.d/t.conf", BYTES_INIT(FILE_A)}};
-    const struct config_bundle bundles[] = {{"eu", files, 2}, {"web", files, 3}};
+    const struct config_bundle bundles[] = {{"eu", files, .n = 2}, {"web", files, .n = 3}};
     _cleanup_config_ struct services_config c = {0};
 
     assert_int_equal(
@@ -229,7 +229,7 @@ TEST(bundles, copies_of_any_sum_load_and_share_their_bytes)
     _cleanup_config_ struct services_config c = {0};
     struct config_text files[] = {{"conf.d/s.conf", {0}}, {"files/large", bytes_make(large, BYTES)},
         {"files/small", BYTES_LITERAL("small")}};
-    const struct config_bundle bundle = {"web", files, ARRAY_SIZE(files)};
+    const struct config_bundle bundle = {"web", files, .n = ARRAY_SIZE(files)};
     const struct config_sources from = {
         .host = h1, .bundles = &bundle, .n_bundles = 1, .is_elsewhere = true};
 

@@ -131,7 +131,7 @@ TEST(config, a_local_service_wins_by_name_and_by_dest)
         {"conf.d/a.conf", BYTES_INIT("[file f]\nsrc = t\ndest = /nowhere/local\n")},
         {"conf.d/b.conf", BYTES_INIT("[file f]\nsrc = t\ndest = /nowhere/b\n")},
         {"conf.d/z.conf", BYTES_INIT("[file f]\nsrc = t\ndest = /nowhere/z\n")}};
-    const struct config_bundle web = {"web", files, ARRAY_SIZE(files)};
+    const struct config_bundle web = {"web", files, .n = ARRAY_SIZE(files)};
     const struct config_sources from = {.conf_dir = root, .bundles = &web, .n_bundles = 1};
     struct services_config c;
 
