@@ -8,6 +8,7 @@
 #include "plan_question.h"
 #include "version_proof.h"
 #include "version_record.h"
+#include "reboot_record.h"
 #include "wave_rules.h"
 
 #define CHECK_ROUND_TRIP(type, parse, format, ...)                                                 \
@@ -83,6 +84,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     CHECK_ROUND_TRIP(struct version_record, version_record_parse, version_record_format);
     CHECK_ROUND_TRIP(struct version_proof, version_proof_parse, version_proof_format, 1);
     CHECK_ROUND_TRIP(struct operator_hold, operator_hold_parse, operator_hold_format);
+    CHECK_ROUND_TRIP(struct reboot_order, reboot_order_parse, reboot_order_format);
+    CHECK_ROUND_TRIP(struct reboot_state, reboot_state_parse, reboot_state_format);
+    CHECK_ROUND_TRIP(struct reboot_answer, reboot_answer_parse, reboot_answer_format);
     check_report(&memory, text);
     check_plan_answer(text);
     check_waves(&memory, text);

@@ -78,6 +78,13 @@ class DrainedPauses(unittest.TestCase):
         self.lab.run("unpause", "a")
         until(LIMIT_S, "both instances pass", lambda: self.lab.healthy() == ["a", "b"])
 
+    def test_a_put_during_the_maintenance_reaches_the_host_before_it_returns(self):
+        self.lab.run("pause", "a", "--drain", "-m", "disk")
+        self.lab.run("put", "/_host/a/web/a", "two")
+        self.lab.forget()
+        self.lab.run("unpause", "a")
+        self.assertEqual((self.lab.notes("reload"), self.lab.drained()), ([("a", "two", ["a"])], []))
+
     def test_a_host_without_any_drain_refuses(self):
         self.define("")
         self.assertIn("option drain", self.lab.run("pause", "a", "--drain", "-m", "disk", code=REFUSED))
