@@ -50,8 +50,7 @@ const struct command_row commands[] = {
     {.command = &cmd_site_unfreeze, .examples = "decree site unfreeze\n"},
     {.command = &cmd_restart, .examples = "decree restart nginx\ndecree restart app --group eu\n"},
     {.command = &cmd_reboot,
-        .examples =
-            "decree reboot --group web --if-required -m 'kernel update'\nsudo decree reboot\n"},
+        .examples = "decree reboot --group web --if-required -m 'kernel update'\ndecree reboot\n"},
     {.command = &cmd_pause,
         .examples =
             "decree pause -m 'incident 4711'\ndecree pause web1 web2 -m debugging --for 2h\n"
