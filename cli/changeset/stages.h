@@ -14,7 +14,7 @@
 /* ---- notices.c ---- */
 
 _printf_(2, 3) void notice_news(struct changeset *c, const char *format, ...);
-/* Adds a warning for the user. The text may have several lines; an empty text adds nothing. */
+/* Adds a warning for the user, which is a single line. */
 _printf_(2, 3) void notice_warning(struct changeset *c, const char *format, ...);
 void notice_warnings(struct changeset *c, const struct diagnostics *warnings);
 

@@ -14,7 +14,6 @@
 #include "tree_files.h"
 #include "tree_store.h"
 
-/* Leaves *ret alone without the flag. */
 /* `needed` also says whether the command will write the keys, so that a single grant is enough. */
 static int read_keys(struct tree *ret, const struct cli *cli, struct denied_keys needed,
     int64_t revision, struct err *reterr)
@@ -24,6 +23,7 @@ static int read_keys(struct tree *ret, const struct cli *cli, struct denied_keys
     return denial_advise(cli, r, needed, reterr);
 }
 
+/* Leaves *ret alone without the flag. */
 static int read_revision(const struct args *args, enum flag_id id, int64_t *ret, struct err *reterr)
 {
     return args_has(args, id) ? revision_parse(args->values[id], ret, reterr) : 0;
