@@ -21,10 +21,11 @@ static struct drains *drains_of(const struct lasting_drain *d)
 
 static const struct announce_spec *announce_of(const struct service_entry *e)
 {
+    static const struct announce_spec none = {};
     const struct service *s = runner_installed(e->runner);
 
     if (s == nullptr || e->is_leaving || runner_is_installed_off(e->runner)) {
-        return &(static const struct announce_spec){};
+        return &none;
     }
     return &s->announce;
 }

@@ -6,9 +6,9 @@
 #include "operator_hold.h"
 #include "plan_answer.h"
 #include "plan_question.h"
+#include "reboot_record.h"
 #include "version_proof.h"
 #include "version_record.h"
-#include "reboot_record.h"
 #include "wave_rules.h"
 
 #define CHECK_ROUND_TRIP(type, parse, format, ...)                                                 \

@@ -400,11 +400,14 @@ class Run:
     def pause(self, name):
         self.host(name, None).absence = "paused"
         self.lab.run("pause", name, "-m", "history")
+        if "drains" in self.done:  # the last well host refuses, and stays paused
+            self.lab.run("pause", name, "--drain", "-m", "history", code=(0, 6))
         self.check()
 
     def unpause(self, name):
         self.host(name, "paused").absence = None
-        self.lab.run("unpause", name)
+        if "until the repair" in self.lab.run("unpause", name, code=(0, 6) if "drains" in self.done else 0):
+            self.lab.run("unpause", name, "--force")
         self.check()
 
     def edit(self, name, path, text):
