@@ -130,7 +130,7 @@ void lasting_drain_give_up(const struct lasting_drain *d)
 
 /* ---- the files ---- */
 
-static const char *find_gap(struct lasting_drain *d)
+static const char *find_gap_of_drain(struct lasting_drain *d)
 {
     const char *why_stays = drains_why_skipped(drains_of(d), claimant);
     struct call_gaps gaps = {};
@@ -142,6 +142,22 @@ static const char *find_gap(struct lasting_drain *d)
     }
     host_drain_list_gaps(drains_host(drains_of(d)), &d->memory, &gaps);
     return gaps.reasons.n > 0 ? gaps.reasons.items[0] : nullptr;
+}
+
+/* A service that fails already is not tested afterwards, so the operator must hear of it. */
+static const char *find_gap(struct lasting_drain *d)
+{
+    const char *of_drain = find_gap_of_drain(d);
+
+    if (d->baseline.failing.n == 0) {
+        return of_drain;
+    }
+    _cleanup_free_ char *names = texts_brief(d->baseline.failing);
+    _cleanup_free_ char *gap =
+        xasprintf("%s%s%s failed already, so the host returns even if that stays so",
+            of_drain != nullptr ? of_drain : "", of_drain != nullptr ? "; " : "", names);
+
+    return text_keep(&d->memory, gap);
 }
 
 static char *format(struct lasting_drain *d)

@@ -18,7 +18,7 @@ struct lasting_drain {
     int64_t since_ms;                 /* since 1970 */
     bool is_out;                      /* the drain has passed, and is saved */
     bool is_inherited;                /* an earlier agent process has saved it */
-    const char *gap;                  /* why visitors may still reach the host; or nullptr */
+    const char *gap; /* why visitors may reach a host that does not work; or nullptr */
     struct arena memory;
 };
 

@@ -343,7 +343,7 @@ static enum pause_drain judge_return(const struct maintenance *m, const char **r
         return PAUSE_DRAIN_PENDING;
     }
     if (reboot_routine_keeps_out(&m->reboot.state)) {
-        *ret_trouble = "its reboot has yet to pass";
+        *ret_trouble = "its reboot has yet to pass; sudo decree reboot --release there waives that";
         return m->reboot.state.status.has_failed ? PAUSE_DRAIN_DONE : PAUSE_DRAIN_PENDING;
     }
     *ret_trouble = m->tests.detail;

@@ -65,7 +65,7 @@ static int open_directory(const char *path, int *ret_fd, struct err *reterr)
         return 0;
     }
     if (errno == EACCES) {
-        return err_set(reterr, V3_REFUSED, "only root can pause this host; use sudo");
+        return err_set(reterr, V3_REFUSED, "only root can pause or unpause this host; use sudo");
     }
     return err_set(reterr, -EINVAL,
         "no agent has its state in %s on this machine: name the hosts, or add --state-dir", path);

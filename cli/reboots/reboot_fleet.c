@@ -140,8 +140,9 @@ static void print_order(const struct fleet_reboot *f)
 {
     FILE *out = output_of(f);
 
-    text_printf(out, "%s, in this order%s:\n",
-        f->n == 1 ? "This host reboots" : "These hosts reboot one at a time",
+    text_printf(out, "%s%s:\n",
+        f->n == 1 ? "The following host reboots"
+                  : "These hosts reboot one at a time, in this order",
         f->q->order.if_required ? ", if the packages ask for it" : "");
     for (const struct reboot_target *x = f->targets; x < f->targets + f->n; x++) {
         _cleanup_free_ char *name = text_escaped(bytes_str(x->name));
@@ -198,12 +199,13 @@ static void print_stop(
     if (end == TURN_INTERRUPTED) {
         text_printf(out, "Interrupted. %s %s.\n", name,
             is_out ? "finishes its reboot by itself"
-                   : "gives its reboot up, unless it has gone down");
+                   : "gives its reboot up, unless it is just going down; see decree hosts");
     } else if (is_out) {
         hint_printf(out,
             "%s has not passed after its reboot: %s\n"
             "%s until it passes by itself.\n"
-            "Repair it, or run decree hosts forget %s if it is gone for good.\n",
+            "Repair it, or run sudo decree reboot --release there to accept it as it is.\n"
+            "If it is gone for good, root can run: decree hosts forget %s\n",
             name, why,
             turn->is_drained ? "It stays out of its balancers, and no other host reboots,"
                              : "It was not drained. No other host reboots",

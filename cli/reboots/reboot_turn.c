@@ -63,7 +63,8 @@ static int look_at_holders(struct reboot_turn *t)
         }
         say(t, xasprintf("waits for the reboot of %s", name));
         r = err_set(&t->why, V3_UNREACHABLE,
-            "%s has not finished its own reboot. If it is gone for good, run: decree hosts forget "
+            "%s has not finished its own reboot. If it is gone for good, run as root: decree hosts "
+            "forget "
             "%s",
             name, name);
     }
@@ -218,8 +219,12 @@ enum turn_end reboot_turn_take(struct reboot_turn *t)
         end = follow(t);
     }
     if (session != nullptr && end != TURN_OWN_HOST_GOES) {
+        _cleanup_err_ struct err unused = {};
+
         /* The lease also ends by itself. */
-        (void)session_revoke(session, nullptr);
+        rpc_defer_interrupts(t->cli->rpc, true);
+        (void)session_revoke(session, &unused);
+        rpc_defer_interrupts(t->cli->rpc, false);
     }
     (void)session_free(session);
     free(TAKE_PTR(t->line));

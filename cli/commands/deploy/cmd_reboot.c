@@ -147,8 +147,9 @@ const struct command cmd_reboot = {
     .summary = "reboot hosts one at a time, so that no visitor notices",
     .details = "Each host waits for its running jobs, runs its checks, leaves its balancers and\n"
                "reboots. It returns when no unit has newly failed, it has the current version,\n"
-               "and its services pass their verify. Only then does the next host begin. A host\n"
-               "that fails stays out, and stops all further reboots; the exit code is 6.\n"
+               "and each service that worked before passes its verify. Only then does the next\n"
+               "host begin. A host that fails stays out, and stops all further reboots; the exit\n"
+               "code is 6.\n"
                "Without a name or a group it means this host, and needs root.\n",
     .flags = {FLAG(ONLY_GROUP), FLAG(REASON), FLAG(YES), FLAG(IF_REQUIRED), FLAG(EVEN_IF_LAST),
         FLAG(WAIT_TIMEOUT), FLAG(LOCK_NAME), FLAG(HOLDERS), FLAG(RELEASE), FLAG(BOOTED),

@@ -82,11 +82,19 @@ static void note_absence(struct host_row *row, const struct host_absence *absenc
 }
 
 /* A reboot explains a silence, a pause or a failure, so it comes first. */
-static void note_reboot(struct host_row *row, const struct reboot_status *reboot)
+static void note_reboot(struct host_row *row, const struct host_record *host)
 {
+    const struct reboot_status *reboot = &host->head.reboot;
     _cleanup_free_ char *sentence = reboot_status_sentence(reboot);
 
-    if (row->reason[0] != '\0') {
+    /* A unit or the operator's own test may fail, although all services work. */
+    if (reboot->has_failed) {
+        row->state = MAX(row->state, (enum host_state)HOST_DOWN);
+    }
+    /* The last report of a booting host is outdated, and its silence needs no remedy. */
+    if (!host->is_alive && reboot->phase == REBOOT_DOWN) {
+        (void)json_array_clear(row->notes);
+    } else if (row->reason[0] != '\0') {
         (void)json_array_insert_new(row->notes, 0, text_json(row->reason));
     }
     free(row->reason);
@@ -158,7 +166,7 @@ static struct host_row judge(const struct site_state *site, const struct host_re
         note_absence(&row, &host->head.absence);
     }
     if (reboot_is_under_way(&host->head.reboot)) {
-        note_reboot(&row, &host->head.reboot);
+        note_reboot(&row, host);
     }
     return row;
 }

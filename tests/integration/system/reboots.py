@@ -53,6 +53,7 @@ class ByCommand(RebootingShop):
                 self.assertIn(words, said)
                 self.assertIn("To go on afterwards: decree reboot web3 web1", said)
                 self.assertIn("web2 has failed", self.decree("reboot web3 --yes", REFUSED))
+                self.assertIn("web2", self.first.run("decree hosts --state down", check=False).stdout)
                 for line in "status", "why":
                     self.assertIn("web2 fails since its reboot", views[line])
                     self.assertNotIn("decree rollback", views[line])
@@ -84,6 +85,10 @@ class ByCommand(RebootingShop):
         self.assertIn("inhibit", self.decree("reboot web2 --yes", REFUSED))
         web2.run("rm /etc/inhibited")
         self.await_servers()
+
+        for _ in range(5):
+            self.first.run("timeout --preserve-status -s INT 1 decree reboot web2 --yes >/tmp/said || test $? = 1; grep Interrupted /tmp/said")
+            self.await_state(web2, "canceled")
 
         web1.run("systemctl stop decreed-agent")
         self.assertIn("no other host with this service is well", self.decree("reboot web2 --yes --wait-timeout 8s", REFUSED))

@@ -131,7 +131,7 @@ async function judgeHosts(records, alive, hasDetails = false) {
     for (const service of host.services) set(service, {state: serviceState(service, newest), counts: null, host});
     host.revision = host.services.filter(s => s.from && (host.pause || !hasNewestFiles(s)))
       .reduce((least, s) => Math.min(least, s.rendered), host.revision);
-    const own = {paused: host.pause, held: pinRefuses(host)};
+    const own = {down: host.reboot?.hasFailed, paused: host.pause, held: pinRefuses(host)};
     const worst = STATES.find(state => own[state] || host.services.some(s => s.state === state)) ?? "ok";
     host.state = alive.has(host.name) ? worst : "silent";
   }

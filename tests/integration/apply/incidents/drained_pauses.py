@@ -65,7 +65,7 @@ class DrainedPauses(unittest.TestCase):
 
     def test_a_service_that_failed_before_does_not_keep_the_host_out(self):
         pathlib.Path(self.lab.folder, "a.broken").touch()
-        self.lab.run("pause", "a", "--drain", "-m", "disk")
+        self.assertIn("untested: app failed already", self.lab.run("pause", "a", "--drain", "-m", "disk"))
         self.lab.run("unpause", "a")
         self.assertEqual(self.lab.drained(), [])
 
