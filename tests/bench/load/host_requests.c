@@ -44,7 +44,8 @@ enum { CHANGED_REGIONS = 4 };
 static const struct keys membership[] = {{.start = "_decree/site/hosts/$H"}};
 static const struct keys group[] = {{.start = GROUP "current"}, {.start = GROUP "proof"},
     {.start = GROUP "restored"}, {.start = GROUP "serial"}, {.start = GROUP "signed"},
-    {.start = GROUP "pause/$H"}, {GROUP "signers/0000000000000000001", .end = GROUP "signers0"}};
+    {.start = GROUP "pause/$H"}, {.start = GROUP "reboot/$H"},
+    {GROUP "signers/0000000000000000001", .end = GROUP "signers0"}};
 static const struct keys proposal[] = {
     {GROUP "proposed/bundle/$L", .end = GROUP "proposed/bundle/$L/"},
     {GROUP "proposed/reader/$L", .end = GROUP "proposed/reader/$L/"},
