@@ -6,14 +6,15 @@
 /* In a cursor: the rest of it belongs to the file with the copies. */
 #define IN_COPIES (UINT64_C(1) << 52)
 
-static bool is_pause(struct bytes key)
+static bool is_for_host(struct bytes key)
 {
     if (!bytes_starts_with(key, BYTES_LITERAL(SITE_GROUPS))) {
         return false;
     }
     key = bytes_skip(key, strlen(SITE_GROUPS));
     (void)bytes_cut(&key, '/');
-    return bytes_starts_with(key, bytes_skip(BYTES_LITERAL(SITE_PAUSE), 1));
+    return bytes_starts_with(key, bytes_skip(BYTES_LITERAL(SITE_PAUSE), 1)) ||
+        bytes_starts_with(key, bytes_skip(BYTES_LITERAL(SITE_REBOOT), 1));
 }
 
 bool journal_is_order(struct bytes key)
@@ -26,7 +27,7 @@ bool journal_is_order(struct bytes key)
             return true;
         }
     }
-    return is_pause(key);
+    return is_for_host(key);
 }
 
 /* The index is 0 if the file has all its pages, or if the oldest page is unreadable. */

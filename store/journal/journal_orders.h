@@ -1,4 +1,4 @@
-/* The orders of people: versions, restarts, freezes and pauses. Their records lie in
+/* The orders of people: versions, restarts, freezes, pauses and reboots. Their records lie in
  * JOURNAL_STATUS, which a large fleet overwrites within a few applies. So JOURNAL_ADMIN keeps a
  * copy of each. */
 #ifndef DECREE_STORE_JOURNAL_ORDERS_H
