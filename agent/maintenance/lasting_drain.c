@@ -100,7 +100,7 @@ bool lasting_drain_has_begun(const struct lasting_drain *d)
     return host != nullptr && host_drain_has_file(host);
 }
 
-/* Many a service without the option `drain` has only one instance, which could never leave. */
+/* Many a service without the option `drain` has a single instance, which could never leave. */
 const char *lasting_drain_obstacle(const struct lasting_drain *d)
 {
     const struct host_drain *host = drains_claimed_host(drains_of(d), claimant);
@@ -144,7 +144,7 @@ static const char *find_gap_of_drain(struct lasting_drain *d)
     return gaps.reasons.n > 0 ? gaps.reasons.items[0] : nullptr;
 }
 
-/* A service that fails already is not tested afterwards, so the operator must hear of it. */
+/* An already failing service is not tested afterwards, so the operator must hear of it. */
 static const char *find_gap(struct lasting_drain *d)
 {
     const char *of_drain = find_gap_of_drain(d);

@@ -1,4 +1,4 @@
-/* The drain of a host in maintenance (maintenance_rules.h). It is a claim like that of a change
+/* The drain of a host in maintenance (maintenance_rules.h). It is a claim, as for a change
  * (drains.h), but it outlasts the agent and a boot. The state directory has two files for this:
  *
  *     STATE_AWAY      since when the host is away, and how well its services worked before
@@ -18,7 +18,7 @@ struct lasting_drain {
     int64_t since_ms;                 /* since 1970 */
     bool is_out;                      /* the drain has passed, and is saved */
     bool is_inherited;                /* an earlier agent process has saved it */
-    const char *gap; /* why visitors may reach a host that does not work; or nullptr */
+    const char *gap;                  /* why visitors may reach a broken host; or nullptr */
     struct arena memory;
 };
 
@@ -34,9 +34,9 @@ bool lasting_drain_waits(const struct lasting_drain *d);
 const char *lasting_drain_obstacle(const struct lasting_drain *d);
 bool lasting_drain_has_begun(const struct lasting_drain *d);
 
-/* Returns whether any service has a drain or an instance, so that a drain can have an effect. */
+/* Returns whether any service has a drain or an instance, without which a drain has no effect. */
 bool lasting_drain_is_possible(const struct lasting_drain *d);
-/* Returns whether each service with a drain comes from one of these groups. */
+/* Returns whether each service with a drain belongs to any of these groups. */
 bool lasting_drain_is_within(const struct lasting_drain *d, struct texts groups);
 
 /* Makes the drain outlast the agent. Returns 0, or -errno with a text. */

@@ -23,7 +23,7 @@ struct maintenance {
     uv_timer_t timer;
 
     int64_t step;     /* of the reboot, to which the checks and the tests belong */
-    bool is_testing;  /* `tests` are those of a comeback */
+    bool is_testing;  /* `tests` judge a comeback */
     int64_t held_ms;  /* since when a reboot holds the host; or 0 */
     char *obstacle;   /* owned; why the last try to leave has failed, or nullptr */
     bool cannot_save; /* the obstacle is the state directory */
@@ -120,7 +120,7 @@ static void work(struct maintenance *m, enum maintenance_work what)
         service_tests_reset(&m->tests);
         break;
     case MAINTENANCE_CLAIM:
-        /* A reload would load the edits that an operator has made during an earlier pause. */
+        /* A reload would load an operator's edits from an earlier pause. */
         lasting_drain_claim(&m->drain, !is_paused_with_drain(m) || !m->env.pause->was_paused);
         break;
     case MAINTENANCE_GIVE_UP:
@@ -137,7 +137,7 @@ static void work(struct maintenance *m, enum maintenance_work what)
     }
 }
 
-/* A host that is paused and drained stays out after its reboot, but must pass all the same. */
+/* A paused and drained host stays out after its reboot, but must pass all the same. */
 static void test_services(struct maintenance *m)
 {
     const bool may_return = !is_paused_with_drain(m) && !reboot_routine_keeps_out(&m->reboot.state);
@@ -221,7 +221,7 @@ static struct reboot_answer answer_leaving(struct maintenance *m, struct arena *
     return (struct reboot_answer){.verdict = REBOOT_PASSES, .gap = m->drain.gap};
 }
 
-/* Returns why the host that has passed its tests is not back in its balancers, or nullptr. */
+/* Returns why the host is not back in its balancers after its tests, or nullptr. */
 static const char *find_bar(const struct maintenance *m)
 {
     const struct host_absence absence = drains_absence(m->env.set->runners.drains);

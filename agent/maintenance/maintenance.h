@@ -6,7 +6,7 @@
  *     draining    it leaves its balancers, and then holds the host as a pause does
  *     verifying   it takes a missed version, tests its services, and returns
  *
- * All functions but maintenance_new accept nullptr, for an agent that never drains. */
+ * All functions but maintenance_new accept nullptr, for an agent without drains. */
 #ifndef DECREE_AGENT_MAINTENANCE_H
 #define DECREE_AGENT_MAINTENANCE_H
 

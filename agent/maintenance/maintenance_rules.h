@@ -42,7 +42,7 @@ enum maintenance_work {
     MAINTENANCE_SURVEY,
     MAINTENANCE_CLAIM,
     MAINTENANCE_GIVE_UP, /* end the claim, and report the obstacle */
-    MAINTENANCE_SAVE,    /* write to the disk that the host is away */
+    MAINTENANCE_SAVE,    /* write the host's absence to the disk */
     MAINTENANCE_RETURN,  /* remove this from the disk, and end the claim */
 };
 
@@ -64,7 +64,7 @@ enum fitness { FITNESS_FAILS, FITNESS_PARTLY, FITNESS_WORKS };
 /* What the host has found out about a service after its maintenance. */
 struct comeback_facts {
     enum fitness before;
-    bool lacks_version; /* its files are not those of the store, though they were before */
+    bool lacks_version; /* it lacks the store's files, though it had them before */
     bool has_failed_version;
     bool is_tested; /* `now` is known */
     enum fitness now;
