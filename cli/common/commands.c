@@ -253,10 +253,12 @@ char *cmd_join(const json_t *strings, const char *separator)
     return strbuf_take_cstr(&text);
 }
 
+/* json_dumpf would lock the stream for each quote and comma, which is slow for many keys. */
 void cmd_print_json(const json_t *value)
 {
-    (void)json_dumpf(value, stdout, JSON_COMPACT | JSON_ENCODE_ANY);
-    (void)fputc('\n', stdout);
+    _cleanup_free_ char *text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY);
+
+    (void)puts(text != NULL ? text : "");
 }
 
 char *cmd_author(void)
