@@ -5,6 +5,7 @@
 #include "fleet_keys.h"
 #include "log.h"
 #include "scope.h"
+#include "shell_word.h"
 
 constexpr uint64_t RETRY_MS = 500;
 constexpr uint64_t RETRY_REFUSED_MS = 5000;
@@ -218,6 +219,28 @@ static void add_reads(struct drain_board *b, const struct drain_notice *notice, 
     }
 }
 
+/* A group gives its hosts the permissions for its own pools. Those for a local service come with
+ * the permissions for its rollouts. Returns nullptr if none is local, or else the caller frees it.
+ */
+static char *explain_denial(const struct drain_board *b)
+{
+    for (size_t i = 0; i < b->keys.n; i++) {
+        const char *prefix = b->keys.items[i] + strlen(FLEET_TURNS);
+        const char *end = strstr(prefix, FLEET_DRAINS);
+        _cleanup_free_ char *scope = xasprintf("%.*s/", (int)(end - prefix), prefix);
+
+        if (fleet_grant_is_wide(scope) ||
+            bytes_starts_with(bytes_str(scope), BYTES_LITERAL(SITE_GROUP_VALUES))) {
+            continue;
+        }
+        _cleanup_free_ char *host = shell_word(end + strlen(FLEET_DRAINS));
+        _cleanup_free_ char *word = shell_word(scope);
+
+        return xasprintf("permission denied; run: " FLEET_GRANT " %s %s", host, word);
+    }
+    return nullptr;
+}
+
 static void take_refusal(struct drain_board *b, const char *error)
 {
     if (b->refusal == nullptr) {
@@ -236,7 +259,10 @@ static void on_reply(void *data, const struct v3_reply *reply)
 
     b->request = nullptr;
     if (reply->outcome == V3_REFUSED) {
-        take_refusal(b, reply->error);
+        _cleanup_free_ char *denial =
+            reply->code == DECREE_EPERMISSION_DENIED ? explain_denial(b) : nullptr;
+
+        take_refusal(b, denial != nullptr ? denial : reply->error);
         return;
     }
     if (reply->outcome != V3_OK) {
