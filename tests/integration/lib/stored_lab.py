@@ -21,6 +21,14 @@ PORTS = 9700, 9701  # below the ports of all other tests
 SET = "[files set]\neach = /web/set\nsrc = entry\ndest = TOP/{{.name}}\n"
 KEPT = "[file kept]\nsrc = app\ndest = TOP/kept\nkeys = /web\n"
 ORIGINALS = {"a": "package a", "b": "package b", "kept": "package kept"}
+# It stands in for systemd, on a host whose units all work. Its shutdown ends only the command.
+SYSTEMCTL = """#!/bin/sh
+case $1 in
+    show) echo decree reboot --booted ;;
+    is-system-running) echo running ;;
+    reboot) kill $PPID ;;
+esac
+"""
 
 
 class StoredAgent(Agent):
@@ -114,6 +122,20 @@ class StoredLab(SiteLab):
         elif not self.is_secure:
             words += "--endpoints", self.store.url
         return agent.start(*words)
+
+    def drain_flags(self, host):
+        return "--drain-file", f"{self.folder}/{host}/out"
+
+    def run_reboot(self, host, *words):
+        """The command runs on that host, and cannot find the real systemctl."""
+        systemctl = self.path("bin/systemctl")
+        systemctl.parent.mkdir(exist_ok=True)
+        systemctl.write_text(SYSTEMCTL)
+        systemctl.chmod(0o755)
+        options = self.path("bin/decree.conf")
+        options.write_text(f"role = agent\nname = {host}\nstate-dir = {self.folder}/{host}/state\n")
+        variables = self.command_environment(PATH=str(systemctl.parent), DECREE_CONFIG_FILE=str(options))
+        return self.run("reboot", *words, env=variables)
 
     def await_text(self, path, text):
         until(LIMIT_S, f"{self.name}: {path} has {text}", lambda: self.path(path).exists() and self.path(path).read_text() == text)

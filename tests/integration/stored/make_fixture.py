@@ -23,6 +23,7 @@ from site_lab import LIMIT_S
 from sshd_lab import listens
 from stored_lab import KEPT, ORIGINALS, SET, StoredAgent, StoredLab
 
+DRAINED_SERVICE = "[service]\nreload = true\nverify = true\ndrain = 100ms\n[file shop]\nsrc = shop\ndest = %s\nkeys = /granted\n"
 UNITS = "[unit a.service]\ncopy = a.service\n[job tick]\non = daily\nrun = true\n"
 
 
@@ -51,15 +52,15 @@ def store_local_service(lab):
     lab.await_text("local/etc.reloads", "\n")
 
 
-def join(lab, name):
+def join(lab, name, *words):
     agent = StoredAgent(lab, name)
     if lab.kind == "etcd":
         lab.path(name, "password").write_text(lab.run("hosts", "add", name))
         lab.run("group", "add", "web", name)
-        lab.start_agent(agent, "--services-from-store")
+        lab.start_agent(agent, "--services-from-store", *words)
     else:
         printed = lab.run("token", "create", "--agent", "--group", "web").split()
-        agent.start("--services-from-store", "--join", printed[printed.index("--join") + 1])
+        agent.start("--services-from-store", *words, "--join", printed[printed.index("--join") + 1])
     lab.await_reports([name])
     return agent
 
@@ -103,6 +104,18 @@ def store_unfinished_turn(lab, agent):
     lab.run("unpause", "h1")
 
 
+def store_maintenance(lab):
+    """One host is drained for a pause, and another has just ordered its shutdown. The third keeps serving."""
+    lab.run("hosts", "grant", "--group", "web", "/granted/")
+    for name in "drained", "rebooting", "serving":
+        write_files(lab.path(name), {"templates/shop": "open", "conf.d/shop.conf": DRAINED_SERVICE % lab.path(name, "shop")})
+        join(lab, name, *lab.drain_flags(name))
+        lab.await_text(f"{name}/etc.base", lab.path("h1/etc.base").read_text())
+    until(LIMIT_S, "all are well", lambda: lab.attempt("get", "--prefix", "_decree/turns/granted/.drains/").stdout.count("pools") == 3)
+    lab.run("pause", "drained", "--drain", "-m", "a stored drain")
+    lab.run_reboot("rebooting", "--yes", "-m", "a stored reboot")
+
+
 def store_site(lab):
     join(lab, "h1")
     paused = join(lab, "paused") if lab.has("0.3.0") else None
@@ -111,6 +124,8 @@ def store_site(lab):
     if paused:
         lab.run("pause", "paused", "-m", "a stored reason")
         store_unfinished_turn(lab, killed)
+    if lab.has("0.10.0") and not lab.kind:
+        store_maintenance(lab)
 
 
 def start_sshd(lab):

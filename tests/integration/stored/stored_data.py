@@ -32,6 +32,12 @@ def renew_certificates(lab):
                 "-set_serial", f"0x{serial}", "-days", "90", "-out", path)
 
 
+def pretend_a_boot(state):
+    """The fixture may have been made since the last boot of this machine."""
+    boot_id = read("/proc/sys/kernel/random/boot_id").strip()
+    state.write_text(state.read_text().replace(boot_id, "an earlier boot"))
+
+
 def lasting_values(kvs):
     """A restore resets what Decree knows about its hosts, and keeps the users' keys and the versions."""
     values = {base64.b64decode(kv["key"]): kv.get("value") for kv in kvs}
@@ -51,7 +57,7 @@ class StoredCase(unittest.TestCase):
         lab.start_store()
         return lab
 
-    def for_each_fixture(self, check, pattern="?.?.?", since="0.0.9"):
+    def for_each_fixture(self, check, pattern="*.*.?", since="0.0.9"):
         names = sorted(path.name.removesuffix(".tar.xz") for path in FIXTURES.glob(f"{pattern}.tar.xz"))
         chosen = [name for name in names if StoredLab(name).has(since)]
         self.assertTrue(chosen)
@@ -61,7 +67,7 @@ class StoredCase(unittest.TestCase):
             self.doCleanups()
 
     def start_host(self, name, state="ok"):
-        agent = self.lab.start_agent(StoredAgent(self.lab, name), "--services-from-store")
+        agent = self.lab.start_agent(StoredAgent(self.lab, name), "--services-from-store", *self.lab.drain_flags(name))
         until(LIMIT_S, f"{name} runs", lambda: "following the store" in agent.log())
         until(LIMIT_S, f"{name} is {state}", lambda: re.search(rf"^{name} +{state}\b", self.lab.attempt("hosts").stdout, re.M), 0.1)
         return agent
@@ -178,6 +184,24 @@ class Hosts(HostCase):
 
     def test_a_site_goes_on(self):
         self.for_each_fixture(self.check_site, since="0.1.1")
+
+    def test_maintenance_goes_on(self):
+        def check(lab):
+            self.start_host("h1")
+            self.assertIn("/granted/", lab.run("role", "get", "_group:web"))
+            lab.path("drained/out").unlink()
+            self.start_host("drained", "paused")
+            until(LIMIT_S, "the host is out again", lab.path("drained/out").exists)
+            lab.run("unpause", "drained")
+            self.assertFalse(lab.path("drained/out").exists())
+
+            self.assertIn("web.reboot", lab.run("locks"))
+            pretend_a_boot(lab.path("rebooting/state/reboot"))
+            self.start_host("rebooting", r"\w+")
+            lab.run_reboot("rebooting", "--booted", "--", "/bin/true")
+            self.assertRegex(lab.run("log"), "rebooted.*a stored reboot")
+            self.assertNotIn("web.reboot", lab.attempt("locks").stdout)
+        self.for_each_fixture(check, since="0.10.0")
 
     def test_an_apply_stops_for_an_older_agent_and_a_rollback_warns(self):
         """The killed agent still has its sign of life."""
