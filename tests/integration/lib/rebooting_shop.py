@@ -34,6 +34,11 @@ class Server(RebootingHost):
         super().__init__(name)
         self.switch, self.upgrade, self.boots, self.n_boots, self.is_down = switch, "true", True, 0, False
 
+    def catch_reboots(self):
+        self.write("/etc/systemd/system/decree-.service.d/test.conf", FOR_TESTS)
+        self.write("/usr/local/bin/systemctl", SYSTEMCTL)
+        self.run("chmod +x /usr/local/bin/systemctl; systemctl mask -q reboot.target")
+
     def has_ordered_reboot(self):
         return not self.is_down and os.path.exists(f"/proc/{self.pid}/root{MARK}")
 
@@ -53,6 +58,28 @@ class Server(RebootingHost):
 
     def state(self):
         return json.loads(self.run("cat /var/lib/decree-agent/reboot || echo {}").stdout).get("status", {}).get("state")
+
+
+def start_firmware(test, servers):
+    """Returns a list that grows by the name of each server that goes down. Fails the test if another is down at that time."""
+    order_of_boots, overlaps, stop = [], [], threading.Event()
+
+    def run():
+        while not stop.wait(0.05):
+            for host in filter(Server.has_ordered_reboot, servers):
+                overlaps.extend(other.name for other in servers if other.is_down)
+                host.shut_down()
+                order_of_boots.append(host.name)
+                if host.boots:
+                    host.start_again()
+                overlaps.extend(other.name for other in servers if other is not host and other.has_ordered_reboot())
+
+    thread = threading.Thread(target=run)
+    thread.start()
+    test.addCleanup(test.assertEqual, overlaps, [])
+    test.addCleanup(thread.join)
+    test.addCleanup(stop.set)
+    return order_of_boots
 
 
 class RebootingShop(ShopCase):
@@ -77,7 +104,7 @@ class RebootingShop(ShopCase):
         self.apply({"web/templates/shop.conf.tmpl": FAILS_AFTER_UPGRADE, "web/templates/app.service.tmpl": UNIT,
                     "web/conf.d/shop.conf": SERVICE % drain, **values("first")})
         self.start_haproxy(checks="inter 200ms fall 2 rise 2")
-        self.start_firmware()
+        self.order_of_boots = start_firmware(self, self.webs)
 
     def install_server(self, host, is_member):
         founder = self.webs[0]
@@ -88,35 +115,14 @@ class RebootingShop(ShopCase):
             token = re.search(r"--join[ =](\S+)", printed)[1]
             options = f"join = {token}\n" + ("" if is_member else "role = agent\n")
         install(host, options + "services-from-store = yes\n")
-        host.write("/etc/systemd/system/decree-.service.d/test.conf", FOR_TESTS)
+        host.catch_reboots()
         host.write("/etc/systemd/system/nginx.service.d/note.conf", NOTE_START)
-        host.write("/usr/local/bin/systemctl", SYSTEMCTL)
         host.write("/usr/local/bin/app", APP)
-        host.run("chmod +x /usr/local/bin/*; systemctl mask -q reboot.target; systemctl enable -q --now nginx decreed decreed-agent")
+        host.run("chmod +x /usr/local/bin/app; systemctl enable -q --now nginx decreed decreed-agent")
         if host is founder:
             wait(host, "decree group add web web1")
         elif is_member:
             wait(founder, f"decree member list | grep {host.name} | grep -v true")
-
-    def start_firmware(self):
-        """Fails the test if a host goes down while another is down."""
-        self.order_of_boots, self.overlaps, stop = [], [], threading.Event()
-
-        def run():
-            while not stop.wait(0.05):
-                for host in filter(Server.has_ordered_reboot, self.webs):
-                    self.overlaps += [other.name for other in self.webs if other.is_down]
-                    host.shut_down()
-                    self.order_of_boots.append(host.name)
-                    if host.boots:
-                        host.start_again()
-                    self.overlaps += [other.name for other in self.webs if other is not host and other.has_ordered_reboot()]
-
-        thread = threading.Thread(target=run)
-        thread.start()
-        self.addCleanup(lambda: self.assertEqual(self.overlaps, []))
-        self.addCleanup(thread.join)
-        self.addCleanup(stop.set)
 
     def decree(self, line, code=0):
         done = self.first.run(f"decree {line} 2>&1", check=False, timeout=600)

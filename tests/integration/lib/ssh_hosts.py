@@ -38,9 +38,12 @@ class SshCase(unittest.TestCase):
         cls.tarball = pathlib.Path(os.environ["DECREE_TARBALL"])
         cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
 
+    def make_server(self, name):
+        return Host(name)
+
     def boot(self, count):
         self.laptop = self.enterContext(Host("laptop"))
-        self.hosts = [self.enterContext(Host(f"web{i + 1}")) for i in range(count)]
+        self.hosts = [self.enterContext(self.make_server(f"web{i + 1}")) for i in range(count)]
         connect(self.laptop, *self.hosts)
         self.laptop.run(ADD_USER + "cat >>/etc/hosts", input="".join(f"{h.address} {h.name}\n" for h in self.hosts))
         self.laptop.copy(self.tarball, "/home/ann/")

@@ -1,7 +1,7 @@
 """A team upgrades three hosts from the previous release, by the list "What you must do" in CHANGES.md.
 
 Ann works on a laptop, and keeps the site in git. The user ci runs the job of the previous release's guide there, and
-visitors request each nginx from there. The unsigned site keeps the old defaults, and the signed site takes the new defaults.
+visitors reach the hosts through HAProxy there. The shop has a drain, and the hosts have enabled decree-reboot.
 """
 
 import json
@@ -18,17 +18,20 @@ import unittest
 
 from booted import ENVIRONMENT
 from cluster import TOP, program, until
+from rebooting_shop import Server, start_firmware
 from releases import PREVIOUS, programs_of
 from shipped_units import WAIT_S, wait
+from shop_fleet import CHECKED_SERVERS, HAPROXY
 from ssh_hosts import SshCase
 
 SITE = {
-    "site.conf": "clusters = production\nsecret = /shop/key\nstale_checkout = error\nafter_rollback = error\n",
+    "site.conf": "clusters = production\nsecret = /shop/key\n",
     "values.yaml": "shop: {page: one}\n",
     "web/conf.d/shop.conf": """[service]
 check = nginx -t -q
 reload = systemd:reload-or-restart nginx.service
 verify = http://127.0.0.1:8080/
+drain = 1500ms
 [file page]
 src = page
 dest = /etc/nginx/conf.d/shop.conf
@@ -36,31 +39,29 @@ dest = /etc/nginx/conf.d/shop.conf
 src = key
 dest = /etc/nginx/shop-key.conf
 """,
-    "web/templates/page": 'server { listen 8080; include shop-key.conf; location / { return 200 {{value "/shop/page"}}; } }\n',
+    "web/templates/page": """server {
+    listen 8080;
+    include shop-key.conf;
+    location = /health { if (-f /run/decree/drained) { return 503; } return 200; }
+    location / { return 200 {{value "/shop/page"}}; }
+}
+""",
     "web/templates/key": 'location /key { return 200 {{value "/shop/key"}}; }\n',
     "web/conf.d/banner.conf": "[template]\nsrc = banner\ndest = /srv/banner\n",
     "web/templates/banner": '{{value "/shop/page"}}\n',
     "web/conf.d/tick.conf": "[job tick]\non = *:*:0/5\nshell = yes\nrun = echo ran >>/srv/log\n",
 }
-KEEP_OLD_DEFAULTS = """cd site
-echo 'retries = 1' >>web/conf.d/tick.conf
-echo 'rollout = all' >>web/conf.d/banner.conf
-sed -i '/^.service/a drift = repair' web/conf.d/shop.conf
-sed -i '/^stale_checkout/d; /^after_rollback/d' site.conf
-printf '%s\\n' 'remove_files = no' 'stale_checkout = warning' 'after_rollback = warning' 'max_failures = 1' >>site.conf
-"""
 MANAGED_FILES = "/etc/nginx/conf.d/shop.conf /etc/nginx/shop-key.conf /srv/banner /etc/systemd/system/tick.*"
 
-# The visitors leave at the end of their standard input, and print how often each host has given each answer.
+# The visitors leave at the end of their standard input, and print how often they have got each answer.
 VISITORS = """
 import collections, json, select, sys, urllib.request
-answers = {host: collections.Counter() for host in sys.argv[1:]}
-while not select.select([sys.stdin], [], [], 0.02)[0]:
-    for host in answers:
-        try:
-            answers[host][urllib.request.urlopen(f"http://{host}:8080/", timeout=60).read().decode()] += 1
-        except Exception as error:
-            answers[host][repr(error)] += 1
+answers = collections.Counter()
+while not select.select([sys.stdin], [], [], 0.01)[0]:
+    try:
+        answers[urllib.request.urlopen("http://127.0.0.1:8001/", timeout=60).read().decode()] += 1
+    except Exception as error:
+        answers[repr(error)] += 1
 print(json.dumps(answers))
 """
 
@@ -110,6 +111,9 @@ class TeamUpgrade(SshCase):
 
     # ---- the team ----
 
+    def make_server(self, name):
+        return Server(name, self.laptop)
+
     def type(self, script, code=0):
         """Stops at the first command that fails."""
         return super().type(f"set -e; {script}", code)
@@ -122,10 +126,14 @@ class TeamUpgrade(SshCase):
 
     def install_old_release(self):
         for host in self.boot(3):
-            for unit in "decreed", "decreed-agent":  # The search for leaks needs ptrace.
-                host.write(f"/etc/systemd/system/{unit}.service.d/test.conf",
-                           "[Service]\nEnvironment=ASAN_OPTIONS=detect_leaks=0\n")
+            host.catch_reboots()
+            host.run("systemctl enable -q ssh nginx")
         self.type("tar -xf old.tar; old/install-hosts --yes --name production --group web web1 web2 web3")
+
+    def enable_reboots(self):
+        self.type("decree role grant-permission _group:web readwrite --prefix _decree/locks/groups/reboot/")
+        for host in self.hosts:
+            host.run("systemctl enable -q decree-reboot")
 
     def write_site(self):
         for path, text in SITE.items():
@@ -178,13 +186,18 @@ class TeamUpgrade(SshCase):
     # ---- observations ----
 
     def start_visitors(self):
-        command = [*self.laptop.prefix, "python3", "-c", VISITORS, *(host.name for host in self.hosts)]
+        servers = "".join(f"    server {host.name} {host.address}:8080\n" for host in self.hosts)
+        checks = CHECKED_SERVERS % ("http", "inter 200ms fall 2 rise 2")
+        self.laptop.write("/etc/haproxy/haproxy.cfg", HAPROXY + checks + servers)
+        self.laptop.run("systemctl restart haproxy")
+        wait(self.laptop, "curl -sf 127.0.0.1:8001/")
+        command = [*self.laptop.prefix, "python3", "-c", VISITORS]
         return self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=ENVIRONMENT))
 
     def expect_visitors_saw_only(self, visitors, pages):
         answers = json.loads(visitors.communicate()[0])
         print(f"the visitors' requests: {answers}")
-        self.assertEqual({name: set(counts) for name, counts in answers.items()}, {host.name: pages for host in self.hosts})
+        self.assertEqual(set(answers), pages)
 
     def expect_shop(self, page, secret):
         """Old workers of nginx answer for a moment after a reload."""
@@ -241,19 +254,27 @@ class TeamUpgrade(SshCase):
         self.assertEqual(self.laptop.run("/home/ci/decree-cli/bin/decree version").stdout.split()[1], self.new_release)
         self.expect_shop("four", "third-secret")
 
-    def work_through_the_list(self, keep_defaults=None):
+    def reboot_after_unattended_upgrades(self):
+        order_of_boots = start_firmware(self, self.hosts)
+        for host in self.hosts:
+            host.run("touch /run/reboot-required; systemctl start --no-block decree-reboot")
+        until(10 * WAIT_S, "each host has rebooted", lambda: len(order_of_boots) == 3 and not any(h.is_down for h in self.hosts))
+        for host in self.hosts:
+            until(2 * WAIT_S, f"{host.name} has passed its tests", lambda host=host: host.state() == "rebooted", 0.3)
+
+    def work_through_the_list(self):
         self.expect_shop("one", "first-secret")
         visitors = self.start_visitors()
         old_version = self.write_history()
         self.expect_job_to_run()
 
         self.expect_release(self.old_release)
-        if keep_defaults:
-            self.deploy_from_ci(keep_defaults)
         self.upgrade_without_a_trace()
         self.deploy_with_new_release()
 
         self.type(f"decree rollback {old_version} --yes")
+        self.expect_shop("two", "second-secret")
+        self.reboot_after_unattended_upgrades()
         self.expect_shop("two", "second-secret")
         self.expect_job_to_run()
         self.type("decree status")
@@ -261,15 +282,16 @@ class TeamUpgrade(SshCase):
 
     def setUp(self):
         self.install_old_release()
+        self.enable_reboots()
         self.write_site()
         self.add_ci()
 
-    def test_an_unsigned_site_that_keeps_the_old_defaults(self):
+    def test_an_unsigned_site(self):
         self.let_ci_write_values()
         self.apply_secret("first-secret")
-        self.work_through_the_list(KEEP_OLD_DEFAULTS)
+        self.work_through_the_list()
 
-    def test_a_signed_site_that_takes_the_new_defaults(self):
+    def test_a_signed_site(self):
         self.let_ann_and_ci_sign()
         self.apply_secret("first-secret")
         self.grant_what_ci_lacks()
