@@ -34,6 +34,66 @@ static void replace_list(struct str_list *list, struct str_list new_consume)
     *list = new_consume;
 }
 
+/* ---- local services without permissions ---- */
+
+/* A group gives its hosts the permissions for its own pools. Those for a local service come with
+ * the permissions for its rollouts, which a host may lack. */
+static bool is_of_group(const char *pool)
+{
+    return bytes_starts_with(bytes_str(pool), BYTES_LITERAL(SITE_GROUP_VALUES));
+}
+
+static struct texts pools_of_groups(struct texts pools, struct arena *memory)
+{
+    struct texts found = {};
+
+    for (size_t i = 0; i < pools.n; i++) {
+        if (is_of_group(pools.items[i])) {
+            texts_add(memory, &found, pools.items[i]);
+        }
+    }
+    return found;
+}
+
+/* The store denies a whole transaction for a single key. So after a denial, a host goes by the
+ * pools of its groups alone. Otherwise a local service would keep the services of the site from
+ * draining. */
+static struct drain_notice permitted_part(
+    const struct drain_board *b, const struct drain_notice *notice, struct arena *memory)
+{
+    struct drain_notice part = *notice;
+
+    if (!b->was_denied) {
+        return *notice;
+    }
+    part.own_pools = pools_of_groups(notice->own_pools, memory);
+    part.asked_pools = pools_of_groups(notice->asked_pools, memory);
+    return part.asked_pools.n > 0 ? part : *notice;
+}
+
+/* The store does not say which key it has denied, so the remedy covers each local pool. The caller
+ * frees the text. */
+static char *explain_denial(const struct drain_board *b)
+{
+    _cleanup_strbuf_ struct strbuf text = {};
+    const char *separator = "; run: ";
+
+    strbuf_printf(&text, "permission denied");
+    for (size_t i = 0; i < b->keys.n; i++) {
+        const char *prefix = b->keys.items[i] + strlen(FLEET_TURNS);
+        const char *end = strstr(prefix, FLEET_DRAINS);
+        _cleanup_free_ char *scope = xasprintf("%.*s/", (int)(end - prefix), prefix);
+        _cleanup_free_ char *host = shell_word(end + strlen(FLEET_DRAINS));
+        _cleanup_free_ char *word = shell_word(scope);
+
+        if (!is_of_group(scope) && !fleet_grant_is_wide(scope)) {
+            strbuf_printf(&text, "%s" FLEET_GRANT " %s %s", separator, host, word);
+            separator = " && ";
+        }
+    }
+    return strbuf_take_cstr(&text);
+}
+
 /* ---- the posts of the peers ---- */
 
 static void forget_posts(struct drain_board *b)
@@ -149,8 +209,9 @@ struct drain_verdict drain_board_judge(
                 .ticket = field_count(post, "ticket")};
         }
     }
-    const struct drain_verdict verdict = drain_rule_judge(&(struct drain_question){
-        notice->asked_pools, notice->post.is_failing, b->ticket, peers, n});
+    const struct drain_verdict verdict =
+        drain_rule_judge(&(struct drain_question){permitted_part(b, notice, memory).asked_pools,
+            notice->post.is_failing, b->ticket, peers, n});
 
     if (verdict.answer == DRAIN_MUST_WAIT && b->watch == nullptr) {
         follow_posts(b);
@@ -219,38 +280,21 @@ static void add_reads(struct drain_board *b, const struct drain_notice *notice, 
     }
 }
 
-/* A group gives its hosts the permissions for its own pools. Those for a local service come with
- * the permissions for its rollouts. Returns nullptr if none is local, or else the caller frees it.
- */
-static char *explain_denial(const struct drain_board *b)
+static void take_refusal(struct drain_board *b, const struct v3_reply *reply)
 {
-    for (size_t i = 0; i < b->keys.n; i++) {
-        const char *prefix = b->keys.items[i] + strlen(FLEET_TURNS);
-        const char *end = strstr(prefix, FLEET_DRAINS);
-        _cleanup_free_ char *scope = xasprintf("%.*s/", (int)(end - prefix), prefix);
+    const bool is_denial = reply->code == DECREE_EPERMISSION_DENIED;
+    const bool is_first_denial = is_denial && !b->was_denied;
+    char *error = is_denial ? explain_denial(b) : xstrdup(reply->error);
 
-        if (fleet_grant_is_wide(scope) ||
-            bytes_starts_with(bytes_str(scope), BYTES_LITERAL(SITE_GROUP_VALUES))) {
-            continue;
-        }
-        _cleanup_free_ char *host = shell_word(end + strlen(FLEET_DRAINS));
-        _cleanup_free_ char *word = shell_word(scope);
-
-        return xasprintf("permission denied; run: " FLEET_GRANT " %s %s", host, word);
-    }
-    return nullptr;
-}
-
-static void take_refusal(struct drain_board *b, const char *error)
-{
     if (b->refusal == nullptr) {
         log_warn("the store refuses the keys of this host's drains: %s", error);
     }
     free(b->refusal);
-    b->refusal = xstrdup(error);
+    b->refusal = error;
+    b->was_denied = b->was_denied || is_denial;
     /* A host that has left a group may no longer delete its key there. */
     replace_list(&b->keys, (struct str_list){});
-    try_again(b, RETRY_REFUSED_MS);
+    try_again(b, is_first_denial ? 0 : RETRY_REFUSED_MS);
 }
 
 static void on_reply(void *data, const struct v3_reply *reply)
@@ -259,10 +303,7 @@ static void on_reply(void *data, const struct v3_reply *reply)
 
     b->request = nullptr;
     if (reply->outcome == V3_REFUSED) {
-        _cleanup_free_ char *denial =
-            reply->code == DECREE_EPERMISSION_DENIED ? explain_denial(b) : nullptr;
-
-        take_refusal(b, denial != nullptr ? denial : reply->error);
+        take_refusal(b, reply);
         return;
     }
     if (reply->outcome != V3_OK) {
@@ -329,7 +370,11 @@ bool drain_board_show(struct drain_board *b, const struct drain_notice *notice)
     }
     free(b->sent);
     b->sent = TAKE_PTR(summary);
-    send_notice(b, notice);
+    b->was_denied = b->was_denied && is_same;
+    _cleanup_arena_ struct arena memory = {};
+    const struct drain_notice part = permitted_part(b, notice, &memory);
+
+    send_notice(b, &part);
     return false;
 }
 

@@ -29,6 +29,7 @@ struct drain_board {
     /* Private. */
     char *sent;      /* owned; a text for the notice of the last request, or nullptr */
     bool is_written; /* the store has this notice */
+    bool was_denied; /* the store has denied a request for this notice */
     struct v3_request *request;
     uv_timer_t timer;         /* runs during the pause after a failure */
     struct str_list keys;     /* of this host, which the store may have */

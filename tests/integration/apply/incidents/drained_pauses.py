@@ -53,17 +53,19 @@ class DrainedPauses(unittest.TestCase):
         self.assertTrue(self.head("b")["pause"]["active"])
         self.assertEqual(self.lab.drained(), [])
 
-    def test_a_local_service_without_permissions_for_rollouts_names_its_grant(self):
-        service = f"[service]\nreload = true\nverify = true\ndrain = 100ms\n[file f]\nsrc = f\ndest = {self.agent.dir}/f\nkeys = /local\n"
+    def test_a_local_service_without_permissions_names_its_grant_and_lets_the_site_drain(self):
         self.lab.run("role", "grant-permission", "_group:web", "read", "--prefix", "/local")
         self.agent.stop()
-        write_files(pathlib.Path(self.agent.dir), {"templates/f": "text", "conf.d/local.conf": service})
+        for name in "local1", "local2":
+            service = f"[service]\nreload = true\ndrain = 100ms\n[file f]\nsrc = f\ndest = {self.agent.dir}/{name}\nkeys = /{name}\n"
+            write_files(pathlib.Path(self.agent.dir), {"templates/f": "text", f"conf.d/{name}.conf": service})
         self.agent.start("--services-from-store", *self.lab.flags("a"))
-        until(LIMIT_S, "the service has its file", pathlib.Path(self.agent.dir, "f").exists)
-        pause = "pause", "a", "--drain", "-m", "disk"
-        self.assertIn("run: decree hosts grant a /local/", self.lab.run(*pause, code=REFUSED))
-        self.lab.run("hosts", "grant", "a", "/local/")
-        until(LIMIT_S, "the host has asked", lambda: "no other host" in self.lab.run(*pause, code=REFUSED), 0.5)
+        remedy = "run: decree hosts grant a /local1/ && decree hosts grant a /local2/"
+        until(LIMIT_S, "the agent names both grants", lambda: remedy in self.agent.log())
+
+        self.lab.forget()
+        self.lab.change("two")
+        self.assertEqual(sorted(self.lab.notes("reload")), [("a", "two", ["a"]), ("b", "two", ["b"])])
 
     def test_a_host_that_maintenance_has_broken_stays_out_until_its_repair_or_by_force(self):
         broken = pathlib.Path(self.lab.folder, "a.broken")
