@@ -2,7 +2,6 @@
 
 import os
 import pathlib
-import re
 import subprocess
 import tempfile
 import unittest
@@ -19,9 +18,10 @@ class Installed(unittest.TestCase):
 
     def test_the_units_name_the_installed_programs(self):
         units = list(self.prefix.glob("lib/systemd/system/*.service"))
-        self.assertEqual(len(units), 5 + len(list(self.prefix.glob("sbin/decree-*"))))
+        self.assertEqual(len(units), 6 + len(list(self.prefix.glob("sbin/decree-*"))))
         for unit in units:
-            self.assertRegex(unit.read_text(), "ExecStart=" + re.escape(str(self.prefix.parent)))
+            start = "/bin/sh" if unit.name == "decree-drained.service" else str(self.prefix.parent)
+            self.assertIn(f"ExecStart={start}", unit.read_text())
             self.assertNotRegex(unit.read_text(), "(?m)^Exec[A-Za-z]*=[-+]*/usr/")
         subprocess.run(["systemd-analyze", "verify", "--man=no", *units], check=True)
 
