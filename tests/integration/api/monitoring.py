@@ -20,6 +20,7 @@ from site_lab import REFUSED, SiteLab
 
 LIMIT_S = 60
 FILES = f"{TOP}/packaging/monitoring"
+FAILED_BOOT = {"status": {"order": {"since_ms": 1, "by": "ann"}, "phase": "booted", "since_ms": 1, "failed": True}, "step": 5}
 
 
 class Prometheus(contextlib.AbstractContextManager):
@@ -77,7 +78,7 @@ class Monitoring(unittest.TestCase):
                       ["test", "rules", "rules_test.yml"]):
             subprocess.run(["promtool", *words], cwd=FILES, check=True)
         self.assertCountEqual(re.findall(r"alert: (\w+)", read(FILES, "rules.yml")),
-                              re.findall(r'alertname="(\w+)', read(FILES, "rules_test.yml")))
+                              set(re.findall(r'alertname="(\w+)', read(FILES, "rules_test.yml"))))
 
     def test_a_secured_cluster_has_the_series_of_all_rules_and_panels(self):
         with Lab(3) as lab:
@@ -85,7 +86,9 @@ class Monitoring(unittest.TestCase):
             add_relay(lab, "r1")
             with Prometheus(lab) as prometheus:
                 token = member.token("--agent", "--read", "/web/")
-                Agent(lab, "web1").start("--join", token).follows(member, "x")
+                failing = Agent(lab, "web1").start("--join", token)
+                failing.follows(member, "x")
+                pathlib.Path(failing.dir, "state/reboot").write_text(json.dumps(FAILED_BOOT), encoding="utf-8")
                 gone = Agent(lab, "web2").start("--join", token)
                 gone.follows(member, "y")
                 prometheus.wait_for("decree_hosts == 2")
