@@ -31,9 +31,9 @@ class WorstDay(unittest.TestCase):
         for host in *webs, *members:
             host.run(f"grep -v {NAME} /etc/hosts >/tmp/hosts; cat /tmp/hosts - >/etc/hosts", input=lines)
 
-    def apply(self, member, greeting):
+    def apply(self, member, greeting, flags=""):
         member.run(f"cd /root; rm -rf site; decree init site; sed -i s/hello/{greeting}/ site/values.yaml;"
-                   "decree apply site --yes --strict")
+                   f"decree apply site --yes --strict {flags}")
 
     def states(self, member):
         listed = json.loads(member.run("decree hosts 'web*' -o json", check=False).stdout)["hosts"]
@@ -103,7 +103,7 @@ class WorstDay(unittest.TestCase):
         until(LIMIT_S, "a backup with the new CA", lambda: [n for n in self.backups(n1) if n.endswith(".age")], 0.2)
         for name in "n2", "n3":
             self.install(stack, name).run(join_command(n1))
-        self.apply(n1, "next")
+        self.apply(n1, "next", "--base 1")  # the directory of the earlier applies is lost
         for web in webs:
             await_greeting(web, f"next from {web.name}")
         self.assertEqual(self.states(n1), ["ok"] * 3)
