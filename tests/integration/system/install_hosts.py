@@ -95,7 +95,7 @@ class InstallHosts(SshCase):
         wait(web1, "/usr/local/bin/decree hosts | grep '4 held'")
         self.expect_site("hello", "web1 web2 web3")
 
-        self.type("mkdir site/edge; echo 'edge/on: yes' >site/edge/values.yaml; decree apply --yes")
+        self.type("mkdir site/edge; echo 'edge/on: yes' >site/edge/values.yaml; decree apply --yes --base 2")
         for host in web2, web4:
             self.assertIn("sudo decree pin", self.type(f"decree group add edge {host.name}"))
             wait(web1, f"/usr/local/bin/decree status | grep 'decree pin on: {host.name}'")
