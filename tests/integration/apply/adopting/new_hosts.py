@@ -274,6 +274,15 @@ class MissingRoot(AdoptionCase):
         host.run("test -e /etc/nginx/sites-enabled/default; curl -fs localhost")
 
 
+class Aliases(AdoptionCase):
+    def test_postfix_names_edited_aliases(self):
+        self.need_package(PROGRAMS["postfix"])
+        self.start_fleet(1)
+        for line, lacking in ("# a comment", []), ("root: ops@example.org", ["/etc/aliases"]):
+            self.first.run(f"rm -rf /srv/site*; printf 'postmaster:\\troot\\n{line}\\n' >/etc/aliases")
+            self.assertEqual([row["path"] for row in self.adopt("/etc/postfix")["lacking"]], lacking)
+
+
 class Reports(AdoptionCase):
     def test_the_files_of_packages_name_no_path_that_a_new_host_would_lack(self):
         """Each file gets a further line break, since adoption reads only the files that it copies."""
@@ -307,13 +316,6 @@ class Reports(AdoptionCase):
         self.assertIn("The site stays as it is.", again)
         self.assertNotIn("new host", again)
         self.assertNotIn("extra", self.apply({"web/files/nginx/conf.d/shop.conf": "server { listen 81; }\n"}, "--dry-run"))
-
-    def test_postfix_names_edited_aliases(self):
-        self.need_package(PROGRAMS["postfix"])
-        self.start_fleet(1)
-        for line, lacking in ("# a comment", []), ("root: ops@example.org", ["/etc/aliases"]):
-            self.first.run(f"rm -rf /srv/site*; printf 'postmaster:\\troot\\n{line}\\n' >/etc/aliases")
-            self.assertEqual([row["path"] for row in self.adopt("/etc/postfix")["lacking"]], lacking)
 
     def test_a_later_host_keeps_a_deleted_default_and_a_deleted_copy_gives_the_file_of_the_package(self):
         station = Workstation(self, self.start_fleet(3))
