@@ -24,10 +24,12 @@ class BakeCase(CanaryCase):
     def start_baking(self, *words, **more):
         """Returns the process when its first bake has begun."""
         process = self.lab.start_apply("--yes", *words, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **more)
+        told = ""
         for line in process.stdout:
             if line.startswith("bake "):
                 return process
-        self.fail("no bake has begun")
+            told += line
+        self.fail(f"no bake has begun:\n{told}")
 
     def end_of(self, process):
         return process.stdout.read(), process.wait(LIMIT_S)

@@ -41,7 +41,7 @@ class Certificates(BakeCase):
         home = environment(HOME=f"{lab.folder}/home")
         token = lab.root("token", "create", "--for", "ann").split("decree login ")[1].split()[0]
         subprocess.run([program("decree"), "login", token], env=home, check=True, capture_output=True)
-        process = self.start_baking("--bake=30s", env=home)
+        process = self.start_baking("--bake=30s", "--base=1", env=home)
         time.sleep(15)
         lab.store.kill9()  # each new connection needs a valid certificate
         lab.store.up()
