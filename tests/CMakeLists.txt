@@ -18,7 +18,7 @@ decree_test(embedded_files SUBJECTS source COMMAND ${here}/embedded-files ${CMAK
 decree_test(layout SUBJECTS source DIRECTORY ${CMAKE_SOURCE_DIR}
     COMMAND ${here}/layout base fleet store client templates hooks agent cli daemon gateways)
 # clang-tidy reads one file after another, which can take over ten minutes on a busy machine.
-decree_test(lint SUBJECTS source NEEDS decree_proto decree_page_html help_texts TIMEOUT 1800 COMMAND ${here}/lint/run ${CMAKE_BINARY_DIR})
+decree_test(lint SUBJECTS source NEEDS decree_proto decree_page_html help_texts COMMAND ${here}/lint/run ${CMAKE_BINARY_DIR})
 set_tests_properties(lint PROPERTIES COST 100) # so it begins first
 
 # Tests preload these libraries into members. add_library would build them with sanitizers and as PIE,
@@ -85,21 +85,21 @@ endforeach()
 decree_integration_test(write_once)
 decree_python_test(integration/kill9_cluster_short kill9_cluster ENV DECREE_KILL9_SECONDS=20)
 decree_integration_test(builds BUILDS NEEDS ${gateways})
-decree_integration_test(etcd_move LONG TIMEOUT 1800)
-decree_test(integration/kube_apiserver SUBJECTS cluster LONG NEEDS ${programs} TIMEOUT 900
+decree_integration_test(etcd_move LONG)
+decree_test(integration/kube_apiserver SUBJECTS cluster LONG NEEDS ${programs}
     ENV DECREE_BIN=${CMAKE_BINARY_DIR}/bin PYTHONPATH=${python_path}
     COMMAND ${python} ${here}/integration/cluster/kube_apiserver.py)
-decree_integration_test(rollout_waits LONG TIMEOUT 1800)
+decree_integration_test(rollout_waits LONG)
 decree_integration_test(manuals LONG NEEDS manuals)
 decree_integration_test(log_cut LONG NEEDS unreadable_entry)
 decree_integration_test(v2_history LONG NEEDS history_check)
 decree_integration_test(first_boot LONG)
 decree_integration_test(installed RELEASE programs)
 decree_integration_test(packages RELEASE programs)
-decree_integration_test(tarball RELEASE programs TIMEOUT 1800)
-decree_integration_test(repeated_joins RELEASE programs TIMEOUT 1800)
+decree_integration_test(tarball RELEASE programs)
+decree_integration_test(repeated_joins RELEASE programs)
 foreach(name other_libcs portable)
-    decree_integration_test(${name} BUILDS RELEASE programs TIMEOUT 1800)
+    decree_integration_test(${name} BUILDS RELEASE programs)
 endforeach()
 decree_integration_test(whole_release BUILDS TIMEOUT 2400)
 set_tests_properties(integration/whole_release PROPERTIES PROCESSORS 2 RESOURCE_LOCK compiler)
@@ -119,9 +119,9 @@ decree_test(quickstart SUBJECTS apply packaging QUICK NEEDS ${programs}
 decree_integration_test(demo_faults)
 decree_integration_test(guest)
 
-decree_test(integration/upgrade SUBJECTS upgrades LONG NEEDS ${programs} TIMEOUT 1800
+decree_test(integration/upgrade SUBJECTS upgrades LONG NEEDS ${programs}
     COMMAND ${python} ${here}/upgrade --writes 60 --new ${CMAKE_BINARY_DIR}/bin)
-decree_test(integration/upgrade_short SUBJECTS upgrades NEEDS ${programs} TIMEOUT 1800
+decree_test(integration/upgrade_short SUBJECTS upgrades NEEDS ${programs}
     COMMAND ${python} ${here}/upgrade --short --writes 20 --new ${CMAKE_BINARY_DIR}/bin)
 set_tests_properties(integration/upgrade_short PROPERTIES COST 100) # builds the previous release
 

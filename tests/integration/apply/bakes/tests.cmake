@@ -1,5 +1,5 @@
 decree_integration_test(apply_bakes)
 decree_integration_test(apply_gates)
-decree_integration_test(bakes_under_load LONG TIMEOUT 900)
-decree_integration_test(long_bakes LONG TIMEOUT 900)
+decree_integration_test(bakes_under_load LONG)
+decree_integration_test(long_bakes LONG)
 decree_integration_test(error_rate_gate LONG)

@@ -14,4 +14,4 @@ foreach(part Compactions LateCopies LastLines)
 endforeach()
 decree_python_test(integration/store_faults_etcd store_faults.OnEtcd LONG)
 decree_python_test(integration/store_faults_previous store_faults.PreviousRelease LONG TIMEOUT 3600) # builds the release
-decree_integration_test(absent_members_long LONG TIMEOUT 900)
+decree_integration_test(absent_members_long LONG)
