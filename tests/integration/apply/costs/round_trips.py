@@ -39,9 +39,14 @@ def looks_for_incident(body):
     return body.startswith('{"success"') and names(body, b"_decree/site/freeze") and not names(body, b"_decree/site/versions/log/")
 
 
+def reads_odd_host(body):
+    """Hosts with equal records share one read. Just after a change, one host may have reported it before the others."""
+    return names(body, b"_decree/hosts/") and '"revision"' in body and "range_end" not in body
+
+
 def round_trips(debug_output):
     """A look for an incident delays only the calls of hosts that follow it. All other looks come from a timer."""
-    firsts = requests_in(debug_output)
+    firsts = [body for body in requests_in(debug_output) if not reads_odd_host(body)]
     return HANDSHAKE + sum(not looks_for_incident(body) or names(following, b"_decree/site/groups/web/proposed/host/")
                            for body, following in zip(firsts, [*firsts[1:], ""]))
 
