@@ -116,7 +116,7 @@ endforeach()
 # What packaging/quickstart shows on real nginx.
 decree_test(quickstart SUBJECTS apply packaging QUICK NEEDS ${programs}
     COMMAND ${python} ${CMAKE_SOURCE_DIR}/packaging/demo/tour.py --once --bin ${CMAKE_BINARY_DIR}/bin)
-decree_integration_test(demo_faults)
+decree_integration_test(demo_faults LONG)
 decree_integration_test(guest)
 
 decree_test(integration/upgrade SUBJECTS upgrades LONG NEEDS ${programs}

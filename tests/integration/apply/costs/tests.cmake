@@ -1,5 +1,5 @@
-decree_integration_test(apply_large)
+decree_integration_test(apply_large LONG)
 decree_integration_test(fleet_costs)
 decree_integration_test(paged_hosts)
-decree_integration_test(round_trips)
+decree_integration_test(round_trips LONG)
 decree_integration_test(simulated_host NEEDS decree-bench)

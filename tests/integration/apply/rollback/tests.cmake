@@ -1,3 +1,3 @@
 decree_integration_test(rollback_files)
-decree_integration_test(rollback_only)
+decree_integration_test(rollback_only LONG)
 decree_integration_test(rollback_rules)
