@@ -29,7 +29,7 @@ class DistantStore(absent_hosts_lab.AbsenceCase):
         url = link.url
         for agent in lab.agents:
             self.connect(agent, url)
-        process = lab.start_apply("--yes", "--strict", "--endpoints", url, *lab.login("deployer", "root"), stdout=None)
+        process = lab.start_apply("--yes", "--base=1", "--strict", "--endpoints", url, *lab.login("deployer", "root"), stdout=None)
         self.assertEqual((process.wait(), lab.files()), (0, ["v1 two"] * 3))
 
     def test_a_bake_outlasts_a_proxy_that_forgets_idle_connections(self):
@@ -37,5 +37,5 @@ class DistantStore(absent_hosts_lab.AbsenceCase):
         self.begin("a")
         link = ForgetfulLink(lab.store.client_port, 0)
         self.addCleanup(link.close)
-        process = lab.start_apply("--yes", "--bake=15s", "--endpoints", link.url, *lab.login("deployer", "root"), stdout=None)
+        process = lab.start_apply("--yes", "--base=1", "--bake=15s", "--endpoints", link.url, *lab.login("deployer", "root"), stdout=None)
         self.assertEqual((process.wait(120), lab.files()), (0, ["v1 two"]))
