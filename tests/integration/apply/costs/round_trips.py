@@ -46,7 +46,10 @@ def reads_odd_host(body):
 
 def round_trips(debug_output):
     """A look for an incident delays only the calls of hosts that follow it. All other looks come from a timer."""
-    firsts = [body for body in requests_in(debug_output) if not reads_odd_host(body)]
+    firsts = requests_in(debug_output)
+    odd_reads = [body for body in firsts if reads_odd_host(body)]
+    if odd_reads:  # one read fetches all odd hosts, so a second one counts
+        firsts.remove(odd_reads[0])
     return HANDSHAKE + sum(not looks_for_incident(body) or names(following, b"_decree/site/groups/web/proposed/host/")
                            for body, following in zip(firsts, [*firsts[1:], ""]))
 
