@@ -42,7 +42,7 @@ struct check_run {
     /* Returns the files of the whole step; NULL if no other service has any. Or NULL. */
     const struct trial_base *(*find_base)(struct check_run *run);
 
-    bool awaits_step; /* the caller's note: other services have yet to find their files */
+    bool awaits_step; /* the caller's note: the files of other services are not ready */
 
     /* Found. `command` has the details of the last check. */
     enum check_result result;

@@ -164,7 +164,7 @@ static void on_timer(const struct attempt_step *s)
     if (state == ATTEMPT_PAUSING || state == ATTEMPT_SETTLING) {
         attempt_verify(s);
     } else if (state == ATTEMPT_YIELDING) {
-        attempt_after_yield(s);
+        attempt_limit_yield(s);
     } else if (state == ATTEMPT_RELOADING) {
         attempt_report_long_reload(s);
     }

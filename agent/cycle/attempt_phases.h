@@ -61,6 +61,7 @@ void attempt_after_reload(const struct attempt_step *s);
 void attempt_yield(const struct attempt_step *s);
 void attempt_prepare_reload(const struct attempt_step *s);
 void attempt_after_yield(const struct attempt_step *s);
+void attempt_limit_yield(const struct attempt_step *s);
 void attempt_report_long_reload(const struct attempt_step *s);
 
 /* ---- attempt_baseline.c ---- */

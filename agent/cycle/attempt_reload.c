@@ -127,6 +127,17 @@ void attempt_after_yield(const struct attempt_step *s)
     }
 }
 
+/* A slow command of another service must not hold a reload up for long. But the program may read
+ * any file of the version, so the reload waits for a swap, however slow the disk is. */
+void attempt_limit_yield(const struct attempt_step *s)
+{
+    if (s->facts->awaits_swap) {
+        s->a->deadline_ms = s->facts->now_ms + YIELD_MS;
+    } else {
+        attempt_after_yield(s);
+    }
+}
+
 /* A restart may take minutes, so the agent does not cancel a long reload. It shows the reload in
  * the status, and the operator decides. */
 void attempt_report_long_reload(const struct attempt_step *s)

@@ -64,7 +64,8 @@ struct cycle_facts {
     struct attempt_policy policy;
     struct excuses excuses;
     struct sign_facts signs;
-    bool is_paused; /* the host gets no values, and only verifies */
+    bool is_paused;   /* the host gets no values, and only verifies */
+    bool awaits_swap; /* while it yields: another service is writing files of the same version */
 
     /* These members are set only for a service from the store. The proof is the record of tests
      * of the current version. */

@@ -50,9 +50,11 @@ struct runner_env {
     /* Returns whether other services still write files. A reload then waits briefly for
      * runner_go_on. */
     bool (*others_write)(void *data);
-    /* Returns whether other services have yet to find out which of their files the version changes.
-     * The checks then wait for runner_check_step. */
-    bool (*others_stage)(void *data);
+    /* Returns whether runner_delays_checks is true for any service. The checks then wait for
+     * runner_check_step. */
+    bool (*others_delay_checks)(void *data);
+    /* Returns whether runner_swaps_step is true for any service. */
+    bool (*others_swap)(void *data);
     /* Returns the files of runner_add_to_step for all services; NULL unless another one has any. */
     const struct trial_base *(*find_base)(void *data);
     /* Returns the finding to report while the service waits for a version that this host has
@@ -121,13 +123,16 @@ void runner_skip_journal(struct runner *r, uint64_t since_ms);
 
 /* ---- the changed files of all services in a turn (step_files.h) ---- */
 
-/* Returns whether the runner installs a version, and has not found its changed files yet. */
-bool runner_is_staging(const struct runner *r);
+/* Returns whether a check of another service would miss files of the version. The runner has not
+ * found its changed files yet, or its swap has begun and not ended. */
+bool runner_delays_checks(const struct runner *r);
+/* Returns whether the runner is writing the files of a version into their places. */
+bool runner_swaps_step(const struct runner *r);
 /* Adds the files of a version that wait for the swap. They are valid until the loop runs. */
 void runner_add_to_step(const struct runner *r, struct step_files *step);
 /* Returns a number that changes with these files; 0 without any. */
 uint64_t runner_step_id(const struct runner *r);
-/* Starts the waiting checks, once all services have found their changed files. */
+/* Starts the waiting checks, once no service delays them. */
 void runner_check_step(struct runner *r);
 
 /* ---- its setup ---- */

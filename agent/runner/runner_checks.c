@@ -3,7 +3,8 @@
  * instances in the catalog are the cause.
  *
  * In a turn, the trial also has the files of the version's other services. So no check begins
- * before each of them has found its changed files, and none swaps before all checks have ended. */
+ * before each of them has found its changed files, and none swaps before all checks have ended.
+ * A check that runs after the swap waits until the other services have swapped too. */
 #include "change_swap.h"
 #include "log.h"
 #include "runner_impl.h"
@@ -103,12 +104,22 @@ static void on_checks(struct check_run *run)
 
 /* ---- the files of all services in a turn ---- */
 
-bool runner_is_staging(const struct runner *r)
+bool runner_swaps_step(const struct runner *r)
 {
-    if (!r->terms.is_new_version || cycle_is_halted(&r->cycle)) {
+    return r->terms.is_new_version && r->cycle.attempt.state == ATTEMPT_SWAPPING;
+}
+
+bool runner_delays_checks(const struct runner *r)
+{
+    const struct cycle *c = &r->cycle;
+
+    if (!r->terms.is_new_version || cycle_is_halted(c)) {
         return false;
     }
-    return r->cycle.state <= CYCLE_STAGING;
+    if (c->attempt.state == ATTEMPT_STOPPING_UNITS) {
+        return c->attempt.after_stop == ATTEMPT_SWAPPING;
+    }
+    return c->state <= CYCLE_STAGING || runner_swaps_step(r);
 }
 
 static bool is_in_step(const struct runner *r)
@@ -161,7 +172,7 @@ bool runner_check(struct runner *r, struct cycle_event *ret)
 {
     const bool has_had_files = r->job.change.record.revision != 0;
 
-    r->checks.awaits_step = r->terms.is_new_version && r->env->others_stage(r->data);
+    r->checks.awaits_step = r->terms.is_new_version && r->env->others_delay_checks(r->data);
     if (r->checks.awaits_step) {
         return false;
     }

@@ -62,6 +62,8 @@ static struct cycle_facts facts_by_terms(const struct runner *r)
     struct cycle_facts f = service_facts(r->s, runner_is_off(r), r->s, NULL);
 
     f.policy = t->policy;
+    f.awaits_swap = r->cycle.attempt.state == ATTEMPT_YIELDING && t->is_new_version &&
+        r->env->others_swap(r->data);
     f.settle_ms = f.second_verify_ms = 0;
     if (t->policy.is_single) {
         f.quiet_min_ms = 0;

@@ -262,14 +262,24 @@ static bool others_write(void *data)
     return is_any_writing(own->set);
 }
 
-static bool others_stage(void *data)
+static bool is_any_runner(const struct service_entry *own, bool (*is_such)(const struct runner *r))
 {
-    service_set_for_each_with_guests (e, ((const struct service_entry *)data)->set) {
-        if (runner_is_staging(e->runner)) {
+    service_set_for_each_with_guests (e, own->set) {
+        if (is_such(e->runner)) {
             return true;
         }
     }
     return false;
+}
+
+static bool others_delay_checks(void *data)
+{
+    return is_any_runner(data, runner_delays_checks);
+}
+
+static bool others_swap(void *data)
+{
+    return is_any_runner(data, runner_swaps_step);
 }
 
 static uint64_t step_id(const struct service_set *set)
@@ -312,7 +322,7 @@ static void on_step(void *data, bool has_written)
     if (own->set->step_base.trial.is_open && step_id(own->set) == 0) {
         trial_base_close(&own->set->step_base.trial);
     }
-    if (own->feed->is_in_tryout && !others_stage(data)) {
+    if (own->feed->is_in_tryout && !others_delay_checks(data)) {
         service_set_for_each_with_guests (e, own->set) {
             runner_check_step(e->runner);
         }
@@ -772,7 +782,8 @@ void service_set_init(struct service_set *set)
     env->command.mask = service_set_mask;
     env->command.mask_data = set;
     env->others_write = others_write;
-    env->others_stage = others_stage;
+    env->others_delay_checks = others_delay_checks;
+    env->others_swap = others_swap;
     env->find_base = find_base;
     env->awaits_version = awaits_version;
     env->wanted_paths = wanted_paths;

@@ -92,6 +92,10 @@ static void take_fact(struct cycle_facts *f, const char *word)
         f->settle_ms = SETTLE_MS;
         return;
     }
+    if (strcmp(word, "others-swap") == 0 || strcmp(word, "others-have-swapped") == 0) {
+        f->awaits_swap = strcmp(word, "others-swap") == 0;
+        return;
+    }
     if (strcmp(word, "rollback") == 0) {
         f->excuses =
             rollback_excuses(&(struct rollback_facts){ROLLBACK_TESTED, .was_up = f->policy.is_up});

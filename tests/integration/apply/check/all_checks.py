@@ -85,6 +85,13 @@ class AllChecks(unittest.TestCase):
                 lab.write(self.checked(f"test $(grep -rlf {self.host.dir}/{name} {tree} | wc -l) = 7", name, version + "\n"))
             self.assertNotIn("reads none", lab.apply())
 
+    def test_a_check_after_the_swap_waits_for_the_files_of_all_services(self):
+        lab, tree = self.lab, f"{self.host.dir}/tree"
+        lab.write({"web/conf.d/tree.conf": f"[tree t]\nsrc = tree\ndest = {tree}\n",
+                   **{f"web/files/tree/{number}": "" for number in range(200)},
+                   **self.checked(f"test ! -e {self.host.dir}/proxy || test $(ls {tree} | wc -l) = 200")})
+        self.assertIn("so it runs again after they are replaced", lab.apply())
+
     def test_only_new_warnings_are_shown_and_without_secrets(self):
         lab = self.lab
         lab.write({"site.conf": "secret = /db/\n", **self.checked(f"sed s/^/$$:/ {self.host.dir}/proxy {self.cert}", template="warning: old\n")})
