@@ -8,13 +8,23 @@
 
 /* ---- setups ---- */
 
+/* An apply may take over a setup that a new host has not finished yet. The host's other services
+ * still need what it installs, so their first files keep waiting for it. */
+static bool shares_setups(const struct service_entry *own, const struct service_entry *e)
+{
+    if (e->feed->is_in_tryout == own->feed->is_in_tryout) {
+        return true;
+    }
+    return e->feed->is_in_tryout && !setups_know_service(own->set->runners.dir, own->feed->s);
+}
+
 static bool is_in_circle(
     const struct service_entry *own, struct service_entry *e, enum setup_circle circle)
 {
     if (circle == SETUPS_ALL) {
         return true;
     }
-    if (e == own || e->feed->is_in_tryout != own->feed->is_in_tryout) {
+    if (e == own || !shares_setups(own, e)) {
         return false;
     }
     if (!e->feed->is_in_tryout && e->set->runners.awaits_version(e) != NULL) {

@@ -260,9 +260,13 @@ class Applies(Sites, unittest.TestCase):
         self.set_setup("v2", "mkdir -p v1", "cp /bin/true v1/check")
         process = lab.start_apply("--yes")
         until(LIMIT_S, "the host's turn begins", lambda: "takes a proposed version" in lab.agents[3].log())
-        subprocess.run(["bash", "-c", re.search(r"h4.*\((kill -- -\d+)\)", lab.run("why"))[1]], check=True)
+        command = re.search(r"h4.*\((kill -- -\d+)\)", lab.run("why"))[1]
+        self.assertEqual(lab.files(), ["b0", "b0", "b0", ""], "no file comes before the setup")
+        subprocess.run(["bash", "-c", command], check=True)
         self.assertEqual(process.wait(LIMIT_S), 0)
-        self.assertEqual((self.runs(), lab.files("v1/f")), ([["v1", "v2"]] * 4, ["v1"] * 4))
+        # The apply waits only for the service that it has changed.
+        until(LIMIT_S, "the new host has its other services", lambda: (lab.files(), lab.files("v1/f")) == (["b0"] * 4, ["v1"] * 4))
+        self.assertEqual(self.runs(), [["v1", "v2"]] * 4)
 
     def apply_setups(self, *words):
         for word in words:
