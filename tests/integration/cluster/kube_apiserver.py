@@ -42,6 +42,8 @@ def api_server(cluster):
 
     with open(home / "log", "wb") as log, subprocess.Popen(command, cwd=home, stderr=log) as server:
         try:
+            # The API server takes calls before its start has ended, and exits if the store fails meanwhile.
+            until(LIMIT_S, "the API server is ready", lambda: ask(port, "GET /readyz", None, tls, headers)[0] == 200, 0.5)
             yield call
         except AssertionError:
             print((home / "log").read_text()[-4000:])
