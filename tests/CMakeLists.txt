@@ -18,7 +18,7 @@ decree_test(embedded_files SUBJECTS source COMMAND ${here}/embedded-files ${CMAK
 decree_test(layout SUBJECTS source DIRECTORY ${CMAKE_SOURCE_DIR}
     COMMAND ${here}/layout base fleet store client templates hooks agent cli daemon gateways)
 # clang-tidy reads one file after another, which can take over ten minutes on a busy machine.
-decree_test(lint SUBJECTS source NEEDS decree_proto decree_page_html help_texts COMMAND ${here}/lint/run ${CMAKE_BINARY_DIR})
+decree_test(lint SUBJECTS source TIMEOUT 3600 NEEDS decree_proto decree_page_html help_texts COMMAND ${here}/lint/run ${CMAKE_BINARY_DIR})
 set_tests_properties(lint PROPERTIES COST 100) # so it begins first
 
 # Tests preload these libraries into members. add_library would build them with sanitizers and as PIE,
