@@ -63,7 +63,11 @@ struct diagnostic diagnostic_vmake(struct source_place at, const char *format, v
     va_list again;
 
     va_copy(again, ap);
+    /* The compiler has checked the whole format at the caller, and so its beginning too. */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wformat-nonliteral"
     _cleanup_free_ char *cause = xvasprintf(format_of_cause, again);
+#pragma GCC diagnostic pop
     va_end(again);
     _cleanup_free_ char *whole = xvasprintf(format, ap);
 

@@ -39,11 +39,11 @@ static const char *read_text(struct arena *a, const json_t *json, const char *na
 }
 
 /* Returns the index of the field's text among the names, or 0. */
-static int read_name(const json_t *json, const char *field, const char *const *names, size_t n)
+static unsigned read_name(const json_t *json, const char *field, const char *const *names, size_t n)
 {
     const char *text = json_string_value(json_object_get(json, field));
 
-    return text != nullptr ? MAX(names_find(names, n, text), 0) : 0;
+    return text != nullptr ? (unsigned)MAX(names_find(names, n, text), 0) : 0;
 }
 
 /* ---- orders ---- */
