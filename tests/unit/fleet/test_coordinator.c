@@ -105,7 +105,8 @@ static void say(struct scenario *s, struct apply_host *h, enum call_result resul
         .revision = 1,
         .state = s->habits[h - s->hosts] == PAUSES ? SERVICE_PAUSED : SERVICE_UNHEALTHY,
         .service = "app",
-        .wait = {s->habits[h - s->hosts] == WAITS_TO_DRAIN ? "b" : nullptr, LONGEST_DRAIN_MS}};
+        .wait = {.host = s->habits[h - s->hosts] == WAITS_TO_DRAIN ? "b" : nullptr,
+            .drain_ms = LONGEST_DRAIN_MS}};
 
     coordinator_take_answer(&s->c, h, &answer, s->now_ms);
 }
