@@ -274,6 +274,7 @@ TEST(trial, trials_share_a_base_but_not_their_own_files)
 {
     _cleanup_host_ struct host h = {0};
 
+    SKIP_IF_EMULATED("qemu has a thread of its own, so setns refuses a mount namespace");
     skip_without_mounts();
     set_up(&h);
     expect_shared_base(&h);
@@ -283,6 +284,7 @@ TEST(trial, a_user_other_than_root_shares_a_base_too)
 {
     _cleanup_host_ struct host h = {.user = geteuid() == 0 ? 65534 : 0};
 
+    SKIP_IF_EMULATED("qemu has a thread of its own, so unshare refuses a user namespace");
     set_up(&h);
     assert_true(h.user == 0 || chown(h.dir, h.user, h.user) == 0);
     if (run_trial(&h, "new", NULL, "true") != 0) {
