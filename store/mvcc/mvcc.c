@@ -237,6 +237,7 @@ int mvcc_raise(struct mvcc *m, int64_t revision)
     if (revision > MVCC_RAISE_MAX) {
         return DECREE_EFUTURE_REV;
     }
+    watch_hub_before_jump(m, revision);
     m->revision = revision;
     return mvcc_compact(m, revision);
 }

@@ -123,6 +123,27 @@ void mvcc_watch_resume(struct watcher *w)
     }
 }
 
+void watch_hub_before_jump(struct mvcc *m, int64_t revision)
+{
+    const struct hmap *groups = &m->hub.synced.groups;
+    _cleanup_free_ struct watcher **skipped = nullptr;
+    size_t n = 0, cap = 0;
+
+    for (struct hmap_node *g = hmap_iter(groups, nullptr); g != nullptr; g = hmap_iter(groups, g)) {
+        struct list *members = &container_of(g, struct watch_group, node)->members;
+
+        list_for_each_entry (w, members, watcher) {
+            if (w->next_revision > m->revision + 1 && w->next_revision < revision) {
+                skipped = xgrow(skipped, n, &cap, sizeof(*skipped));
+                skipped[n++] = w;
+            }
+        }
+    }
+    for (size_t i = 0; i < n; i++) {
+        watcher_set_state(&m->hub, skipped[i], WATCHER_CATCHING_UP);
+    }
+}
+
 int64_t mvcc_watch_progress(const struct mvcc *m, const struct watcher *w)
 {
     decree_assert(w->state != WATCHER_SYNCED || w->group != NULL);

@@ -66,6 +66,9 @@ void watch_hub_init(struct watch_hub *hub);
 void watch_hub_deinit(struct watch_hub *hub);
 /* Compaction must not free the changes from this revision on, nor the values that they replace. */
 int64_t watch_hub_floor(const struct mvcc *m);
+/* Call it before the keyspace jumps to `revision`. A watcher that waits for a skipped revision
+ * would never learn of the changes before it, so the next delivery ends it as compacted. */
+void watch_hub_before_jump(struct mvcc *m, int64_t revision);
 
 /* ---- for the two ways of delivery ---- */
 

@@ -178,6 +178,30 @@ TEST(watch, a_watch_from_a_future_revision_gets_nothing_older)
     assert_string_equal(told(&f, &d), "a@4(old) |");
 }
 
+TEST(watch, a_raise_ends_only_the_watches_of_a_skipped_revision)
+{
+    _fixture_ f = setup();
+    _diary_ present = diary("a", (struct bytes){0}, 0);
+    _diary_ skipped = diary("a", (struct bytes){0}, 300);
+    _diary_ skipped_prefix = diary("a", B("b"), 999);
+    _diary_ later = diary("a", (struct bytes){0}, 1001);
+
+    mvcc_watch_add(f.m, &present.w);
+    mvcc_watch_add(f.m, &skipped.w);
+    mvcc_watch_add(f.m, &skipped_prefix.w);
+    mvcc_watch_add(f.m, &later.w);
+    put(&f, "a", "old");
+    assert_int_equal(mvcc_raise(f.m, 1000), 0);
+    put(&f, "a", "new");
+    deliver_all(&f);
+    assert_int_equal(skipped.ended, WATCH_COMPACTED);
+    assert_int_equal(skipped_prefix.ended, WATCH_COMPACTED);
+    assert_int_equal(mvcc_watch_count(f.m), 2);
+    assert_string_equal(told(&f, &skipped), "");
+    assert_string_equal(told(&f, &present), "a@2 a@1001(old) |");
+    assert_string_equal(told(&f, &later), "a@1001(old) |");
+}
+
 TEST(watch, filters_leave_events_out_and_an_empty_batch_is_not_sent)
 {
     _fixture_ f = setup();
@@ -1033,6 +1057,7 @@ TEST_MAIN(UNIT(watch, watchers_move_in_slices_while_writes_and_their_owners_go_o
     UNIT(watch, start_revision_0_begins_after_the_current_revision),
     UNIT(watch, a_past_revision_is_replayed_from_there),
     UNIT(watch, a_watch_from_a_future_revision_gets_nothing_older),
+    UNIT(watch, a_raise_ends_only_the_watches_of_a_skipped_revision),
     UNIT(watch, filters_leave_events_out_and_an_empty_batch_is_not_sent),
     UNIT(watch, a_txn_is_one_batch_in_the_order_of_its_operations),
     UNIT(watch, prev_is_the_value_before_the_revision),
