@@ -22,6 +22,7 @@ struct view {
     const struct plan_files_view *given;
     struct site_preview *preview;
     struct name_map *rows; /* the hosts of each row */
+    struct name_set printed_lines;
     size_t n_lines_left;
 };
 
@@ -145,7 +146,7 @@ static void append_lines(struct view *v, const struct kind *k, const char *dest,
     _cleanup_free_ char *command = diff_command(v, k);
     const size_t limit = MIN(v->n_lines_left, (size_t)FILE_LINES_MAX);
 
-    if (short_diff_is_within(hunks, bytes_str(v->given->printed))) {
+    if (short_diff_is_within(hunks, &v->printed_lines)) {
         strbuf_append_str(row, "  (the lines above)");
         return;
     }
@@ -352,6 +353,7 @@ void plan_files_view_append(const struct plan_files_view *given, struct strbuf *
         return;
     }
     v.preview = site_preview_new(given->sites);
+    v.printed_lines = short_diff_lines_of(bytes_str(given->printed));
     for (size_t kind = 0; kind < kinds.keys.n; kind++) {
         const struct str_list *names = &kinds.lists[kind];
 
@@ -364,6 +366,7 @@ void plan_files_view_append(const struct plan_files_view *given, struct strbuf *
         }
     }
     site_preview_free(v.preview);
+    name_set_deinit(&v.printed_lines);
     append_blocks(&rows, out);
     if (others.n > 0) {
         _cleanup_free_ char *hosts = names_shorten(others.items, others.n);

@@ -1,7 +1,8 @@
 /* A line with # describes a file whose lines are not shown, such as a binary file. */
 #include "short_diff.h"
 
-#define INDENT "\n    "
+#define MARGIN "    "
+#define INDENT "\n" MARGIN
 
 static bool begins_with(struct bytes line, char mark)
 {
@@ -43,19 +44,33 @@ size_t short_diff_append(struct bytes hunks, size_t limit, const char *command, 
     return MIN(n, limit);
 }
 
-bool short_diff_is_within(struct bytes hunks, struct bytes printed)
+struct name_set short_diff_lines_of(struct bytes printed)
+{
+    struct name_set lines = {0};
+
+    while (printed.len > 0) {
+        const struct bytes line = bytes_cut(&printed, '\n');
+
+        if (bytes_starts_with(line, bytes_str(MARGIN))) {
+            _cleanup_free_ char *text = xstrndup((const char *)line.data, line.len);
+
+            name_set_add(&lines, text + strlen(MARGIN));
+        }
+    }
+    return lines;
+}
+
+bool short_diff_is_within(struct bytes hunks, const struct name_set *printed_lines)
 {
     while (hunks.len > 0) {
         const struct bytes line = bytes_cut(&hunks, '\n');
-        _cleanup_strbuf_ struct strbuf wanted = {0};
+        _cleanup_free_ char *text = nullptr;
 
         if (!is_change(line)) {
             continue;
         }
-        strbuf_append_str(&wanted, INDENT);
-        strbuf_append_bytes(&wanted, line);
-        strbuf_append_char(&wanted, '\n');
-        if (bytes_find(printed, strbuf_bytes(&wanted), 0) == printed.len) {
+        text = xstrndup((const char *)line.data, line.len);
+        if (!name_set_has(printed_lines, text)) {
             return false;
         }
     }
