@@ -59,9 +59,10 @@ class Import(unittest.TestCase):
             member.call("/v3/kv/txn", puts(3))
             self.assertIn("would raise", copy(member, etcd.url, "--dry-run"))
             self.assertEqual(revision(member), 2)
-            with watch(member, 22) as early:
+            with watch(member, 0) as present, watch(member, 22) as early:
                 self.assertIn("compacts older", copy(member, etcd.url))
-                self.assertEqual(int(next(early)["events"][0]["kv"]["mod_revision"]), MARGIN + 22)
+                self.assertEqual(int(next(present)["events"][0]["kv"]["mod_revision"]), MARGIN + 22)
+                self.assertEqual(int(next(early)["compact_revision"]), MARGIN + 21)
             with watch(member, 22) as late:
                 self.assertEqual(int(next(late)["compact_revision"]), MARGIN + 21)
             self.assertEqual(copy(member, etcd.url), "")
