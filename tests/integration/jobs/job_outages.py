@@ -62,7 +62,9 @@ class PreviousRelease(JobCase):
             return (self.decree("get --prefix _decree/locks/jobs/"), json.loads(self.decree("jobs -o json", 1)), self.log(),
                     [host.run(units).stdout for host in self.hosts])
 
-        zone = f"[job zone]\non = {clock(time.time() - 3600)} CET\nrun = /srv/tick; false\nshell = yes\n"
+        # The time is hours away, and never in the hour that daylight saving skips, which an apply refuses.
+        far = "18:00:00" if time.gmtime().tm_hour < 12 else "06:00:00"
+        zone = f"[job zone]\non = {far} CET\nrun = /srv/tick; false\nshell = yes\n"
         site = job("echo ran >>/srv/log", f"timeout = 1h\nretries = 2\nshell = yes\n{zone}", clock(time.time() + 3600))
         self.apply(site)
         self.make_due()
