@@ -8,6 +8,7 @@ enum {
     AGENT_GRACE_MS = 3 * 1000, /* before a stop, the test of an apply may go on for so long */
     AGENT_STOP_MS = 6 * 1000,  /* a stop waits so long for a running reload, and then leaves it
                                   alone; containers are killed after 10 s */
+    AGENT_READY_MS = 5 * 1000, /* a start under systemd waits so long for the first report */
     AGENT_ONCE_MS = 15 * 1000, /* --once waits so long for the store */
     AGENT_CANNOT_START =
         2,                /* exit code: options, configuration or state directory are not usable */

@@ -36,6 +36,7 @@ struct agent {
     uv_timer_t timer;      /* the time limit of a stop, or of --once */
     uv_timer_t look_timer; /* --once and exec mode: are all at rest? */
     uv_timer_t interval_timer;
+    uv_timer_t ready_timer; /* runs while systemd waits for the end of the start */
     struct notifier notifier;
     struct state_dir dir;
     struct host_pause pause;
@@ -52,6 +53,34 @@ struct agent {
     enum absence_state reported_absence;
     int exit_code;
 };
+
+/* ---- the start under systemd ---- */
+
+static void on_ready_limit(uv_timer_t *)
+{
+    notify_ready();
+}
+
+/* An apply skips a host that has not reported. A script may apply right after a join, an upgrade or
+ * `systemctl restart`, so the start ends only with the first report. The wait has a limit, since a
+ * host must also boot without its store. */
+static void await_first_report(struct agent *a)
+{
+    if (a->reporter == nullptr) {
+        notify_ready();
+        return;
+    }
+    uv_update_time(&a->loop);
+    (void)uv_timer_start(&a->ready_timer, on_ready_limit, AGENT_READY_MS, 0);
+}
+
+static void end_start(struct agent *a)
+{
+    if (uv_is_active((uv_handle_t *)&a->ready_timer)) {
+        (void)uv_timer_stop(&a->ready_timer);
+        notify_ready();
+    }
+}
 
 /* ---- stop ---- */
 
@@ -85,6 +114,7 @@ static void on_stop_limit(uv_timer_t *timer)
 static void stop(struct agent *a)
 {
     a->state = AGENT_STOPPING;
+    end_start(a); /* systemd would take an earlier exit for a failure */
     notifier_stop(&a->notifier);
     (void)uv_timer_start(&a->timer, on_stop_limit, AGENT_STOP_MS, 0);
     (void)uv_timer_stop(&a->interval_timer);
@@ -454,6 +484,7 @@ static void init_handles(struct agent *a)
     (void)uv_timer_init(&a->loop, &a->timer);
     (void)uv_timer_init(&a->loop, &a->look_timer);
     (void)uv_timer_init(&a->loop, &a->interval_timer);
+    (void)uv_timer_init(&a->loop, &a->ready_timer);
     a->timer.data = a->look_timer.data = a->interval_timer.data = a;
     signals_start(&a->signals, &a->loop);
     if (a->o->program != NULL) {
@@ -476,6 +507,7 @@ static void on_standing(void *data, struct standing standing)
     if (standing.name != NULL || standing.is_displaced) {
         a->is_displaced = standing.is_displaced;
         pause_announcer(a);
+        end_start(a);
     }
 }
 
@@ -643,7 +675,7 @@ static int start(struct agent *a, struct err *reterr)
     start_services(a);
     log_info("agent starts name=%s services=%zu wrong=%zu conf_dir=%s endpoint=%s", a->o->name, c.n,
         c.n_faults, a->o->conf_dir, v3_client_endpoint(source_client(a->source)));
-    notify_ready();
+    await_first_report(a);
     service_set_configure(&a->services, &c);
     plan_desk_recover(a->plans, &leftovers);
     return 0;
@@ -700,6 +732,7 @@ static void close_handles(struct agent *a)
     uv_close((uv_handle_t *)&a->timer, NULL);
     uv_close((uv_handle_t *)&a->look_timer, NULL);
     uv_close((uv_handle_t *)&a->interval_timer, NULL);
+    uv_close((uv_handle_t *)&a->ready_timer, nullptr);
     a->maintenance = maintenance_free(a->maintenance);
     a->jobs = job_reporter_free(a->jobs);
     a->runs = job_publisher_free(a->runs);

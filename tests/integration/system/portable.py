@@ -28,11 +28,6 @@ def hold_package_lock(host):
     wait(host, "test -e /tmp/held")
 
 
-def await_agent(member, host):
-    """A join and an upgrade return before the agent has reported, and an apply skips a silent host."""
-    wait(member, f"decree get _decree/alive/{host.name} && decree get _decree/hosts/{host.name} | grep takes_site")
-
-
 class Portable(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -57,7 +52,6 @@ class Portable(unittest.TestCase):
             a.run("test -s /etc/decree/store-started; /usr/lib/decree/setup decree-dns;"
                   "test -e /etc/decree/decree-dns.conf; systemctl is-active decree-backup.timer; decree backup save")
             self.assertIn("also after a reboot", b.run(join_command(a, "--agent --group web")).stdout)
-            await_agent(a, b)
             a.run(SITE + APPLY % "hello")
             await_app(b, "hello")
 
@@ -67,7 +61,6 @@ class Portable(unittest.TestCase):
                 host.run(install % 2)
             self.assertFalse({"0", *pids} & set(a.show(UNITS, "MainPID").split()))
             self.assertEqual([b.show("decreed", "ActiveState"), a.show("decree-backup.timer", "ActiveState")], 2 * ["inactive"])
-            await_agent(a, b)
             a.run(APPLY % "again")
             await_app(b, "again")
 
