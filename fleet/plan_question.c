@@ -31,6 +31,7 @@ static struct why_request read_why(struct arena *a, const json_t *json)
     return (struct why_request){.hosts = read_set(a, json_object_get(json, "hosts")),
         .service = field_text(a, json, "service"),
         .is_of_plan = field_flag(json, "of_plan"),
+        .plan = field_count(json, "plan"),
         .apply = field_count(json, "apply"),
         .run = {field_text(a, json, "job"), field_count(json, "started_ms"),
             field_count(json, "took_ms")},
@@ -81,6 +82,7 @@ static void write_why(const struct why_request *why, json_t *json)
         "service", text_json(why->service), "of_plan", why->is_of_plan, "apply",
         (json_int_t)why->apply, "seal_key", bytes_json(why->seal_key));
 
+    field_set_count(fields, "plan", why->plan);
     field_set_text(fields, "job", why->run.job);
     field_set_count(fields, "started_ms", why->run.started_ms);
     field_set_count(fields, "took_ms", why->run.took_ms);

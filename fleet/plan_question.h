@@ -12,6 +12,7 @@ struct why_request {
     struct texts hosts; /* the asked hosts; empty if there is no such question */
     const char *service;
     bool is_of_plan;
+    int64_t plan;  /* with is_of_plan: the number of the plan in question; 0 for the newest plan */
     int64_t apply; /* the number of the plan of the apply in question; 0 if it is about no apply */
     struct bytes seal_key;
     struct why_run {

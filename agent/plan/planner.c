@@ -178,7 +178,7 @@ static void take_line(
     if (diff.len > 0 || has_output || line.reason.left_out.n > 0) {
         fill_mask(p, &mask);
     }
-    why_note_plan(p->env.why, s, r->question.has_calls ? r->question.number : 0, &mask);
+    why_note_plan(p->env.why, s, &r->question, &mask);
     if (s->reports_output) {
         mask_apply(&mask, bytes_str(line.reason.cause), &note);
         line.reason.cause = strbuf_cstr(&note);

@@ -20,7 +20,7 @@ enum { OUTPUTS_MAX = 16, QUESTIONS_MAX = 8 }; /* the oldest gives way */
 struct output {
     struct service *service; /* a reference, or NULL */
     struct strbuf text;      /* masked */
-    int64_t plan;            /* of an apply */
+    int64_t plan;            /* the number of the plan or apply that it comes from */
 };
 
 /* The newest output of each service. */
@@ -134,15 +134,16 @@ static void keep(struct outputs *kept, const struct service *s, int64_t plan, st
     }
 }
 
-void why_note_plan(struct why *w, const struct service *s, int64_t apply, struct mask *mask)
+void why_note_plan(
+    struct why *w, const struct service *s, const struct plan_question *plan, struct mask *mask)
 {
     _cleanup_free_ char *name = xasprintf("%s.plan", s->name);
     _cleanup_strbuf_ struct strbuf text = {0};
 
     read_masked(w, name, mask, &text);
-    keep(&w->plans, s, 0, strbuf_bytes(&text));
-    if (apply != 0 && text.len > 0) {
-        keep(&w->applies, s, apply, strbuf_bytes(&text));
+    keep(&w->plans, s, plan->number, strbuf_bytes(&text));
+    if (plan->has_calls && text.len > 0) {
+        keep(&w->applies, s, plan->number, strbuf_bytes(&text));
     }
 }
 
@@ -165,18 +166,39 @@ static const struct service_entry *asked_entry(const struct question *q)
     return is_of_past ? NULL : service_set_find(q->owner->set, q->request.service);
 }
 
+static const struct output *if_of_plan(const struct output *o, int64_t plan)
+{
+    return o != nullptr && o->plan == plan ? o : nullptr;
+}
+
+/* Returns the output of the plan or apply that the request is about, or nullptr. */
+static const struct output *find_asked(struct why *w, const struct why_request *request)
+{
+    const struct output *of_plan = find_kept(&w->plans, request->service);
+    const struct output *of_apply = find_kept(&w->applies, request->service);
+
+    if (request->apply != 0) {
+        return if_of_plan(of_apply, request->apply);
+    }
+    if (!request->is_of_plan) {
+        return nullptr;
+    }
+    if (request->plan == 0 || if_of_plan(of_plan, request->plan) != nullptr) {
+        return of_plan;
+    }
+    return if_of_plan(of_apply, request->plan);
+}
+
 static void find_output(struct question *q)
 {
     struct why *w = q->owner;
     const struct why_request *request = &q->request;
     const struct service_entry *e = asked_entry(q);
-    const struct output *kept =
-        find_kept(request->apply != 0 ? &w->applies : &w->plans, request->service);
-    const bool wants_kept = request->is_of_plan || request->apply != 0;
+    const struct output *kept = find_asked(w, request);
     _cleanup_mask_ struct mask mask = {0};
 
     fill_mask(w, &mask);
-    if (wants_kept && kept != NULL && kept->plan == request->apply) {
+    if (kept != nullptr) {
         q->output.service = service_ref(kept->service);
         mask_apply(&mask, strbuf_bytes(&kept->text), &q->output.text);
     } else if (e != NULL) {
@@ -430,6 +452,9 @@ static void on_marks(struct marks_waiter *waiter)
         answer(q, "the agent cannot read which keys are secret; ask again");
     } else if (is_about_run(q)) {
         find_job(q);
+    } else if (q->output.text.len == 0 && q->request.plan != 0) {
+        answer(
+            q, "the host no longer has this output, as after a later plan; run the command again");
     } else if (q->output.text.len == 0 && !has_journal(q)) {
         answer(q, "the host has no output of a failed command of this service");
     } else {
@@ -451,6 +476,7 @@ void why_ask(struct why *w, int64_t revision, const struct why_request *request)
     q->revision = revision;
     q->request = (struct why_request){.service = text_keep(&q->memory, request->service),
         .is_of_plan = request->is_of_plan,
+        .plan = request->plan,
         .apply = request->apply,
         .run = {text_keep(&q->memory, request->run.job), request->run.started_ms,
             request->run.took_ms},

@@ -16,9 +16,9 @@ struct why *why_new(
 struct why *why_free(struct why *w);
 /* PLAN_OPEN has a new value with this revision: answers if the request names this host. */
 void why_ask(struct why *w, int64_t revision, const struct why_request *request);
-/* A plan has tried s: keeps the output of a failed check. apply: its number if it is the plan of an
- * apply, else 0. */
-void why_note_plan(struct why *w, const struct service *s, int64_t apply, struct mask *mask);
+/* A plan has tried s: keeps the output of a failed check. */
+void why_note_plan(
+    struct why *w, const struct service *s, const struct plan_question *plan, struct mask *mask);
 /* s has failed in the apply with this plan. */
 void why_note_turn(struct why *w, const struct service *s, int64_t apply, struct bytes masked);
 

@@ -289,9 +289,9 @@ static void show_failed_checks(struct apply *a)
     }
     open_plan_end(&a->plan);
     if (a->options.is_dry_run) {
-        failed_checks_note_dry_run(a->cli->rpc, rows);
+        failed_checks_note_dry_run(a->cli->rpc, a->answers.number, rows);
     }
-    failed_checks_fetch(a->cli->rpc, &a->store.fleet, rows);
+    failed_checks_fetch(a->cli->rpc, &a->store.fleet, a->answers.number, rows);
     (void)json_object_set(a->result.plan, "outputs", rows);
     if (!a->result.is_json) {
         failed_checks_print(rows);
@@ -304,7 +304,7 @@ static void show_warnings_of_checks(struct apply *a)
     _cleanup_diagnostics_ struct diagnostics warnings = {};
 
     if (json_array_size(rows) > 0) {
-        failed_checks_fetch(a->cli->rpc, &a->store.fleet, rows);
+        failed_checks_fetch(a->cli->rpc, &a->store.fleet, a->answers.number, rows);
         failed_checks_as_warnings(rows, &warnings);
         apply_warn_of_all(a, &warnings);
     }

@@ -31,6 +31,7 @@ static struct why_request request_of(const struct asking *a, struct arena *memor
 {
     struct why_request request = {.service = a->q->service,
         .is_of_plan = a->q->is_of_plan,
+        .plan = a->q->plan,
         .apply = a->q->apply,
         .run = a->q->run,
         .seal_key = bytes_make(a->keys.public_key, SEAL_KEY_BYTES)};

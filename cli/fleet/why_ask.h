@@ -12,6 +12,7 @@ struct why_question {
     json_t *proofs; /* an object with these keys */
     json_t *rows;   /* by host. An answer adds "output" (escaped lines) or "note" to its row */
     struct why_run run;
+    int64_t plan; /* as in struct why_request */
 };
 
 /* Outcomes as rpc_call, or CMD_SAID_NO while a plan stays open. */

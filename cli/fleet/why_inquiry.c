@@ -74,7 +74,8 @@ int inquiry_ask(const struct inquiry *x, struct rpc *rpc, struct err *reterr)
         it = json_object_iter_next(all, it)) {
         const json_t *question = json_object_iter_value(it);
         const struct why_question q = {v3_text(question, "service"), x->is_of_plan, x->apply,
-            json_object_get(question, "proofs"), .rows = json_object_get(question, "rows")};
+            json_object_get(question, "proofs"), .rows = json_object_get(question, "rows"),
+            .plan = x->plan};
         bool is_of_site = json_object_size(q.proofs) > 0 &&
             strstr(json_object_iter_key(json_object_iter(q.proofs)), SITE_KEYS) != NULL;
         _cleanup_err_ struct err e = {0};

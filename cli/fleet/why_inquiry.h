@@ -7,7 +7,7 @@
 
 struct inquiry {
     bool is_of_plan;
-    int64_t apply; /* as in struct why_request */
+    int64_t plan, apply; /* as in struct why_request */
     json_t *rows;
     json_t *questions; /* by a text of service and proofs: {"service", "proofs", "rows"} */
     size_t n_asked;

@@ -42,10 +42,10 @@ json_t *failed_checks_list_warned(const struct plan_answers *answers)
     return list_outputs(answers, true);
 }
 
-void failed_checks_fetch(struct rpc *rpc, const struct fleet *fleet, json_t *rows)
+void failed_checks_fetch(struct rpc *rpc, const struct fleet *fleet, int64_t plan, json_t *rows)
 {
     json_auto_t *questions = json_object();
-    struct inquiry x = {.is_of_plan = true, .rows = rows, .questions = questions};
+    struct inquiry x = {.is_of_plan = true, .plan = plan, .rows = rows, .questions = questions};
 
     v3_for_each (row, rows) {
         const struct host_record *host = fleet_find(fleet, v3_text(row, "host"));
@@ -159,10 +159,10 @@ void failed_checks_as_warnings(const json_t *rows, struct diagnostics *out)
 
 /* ---- the last dry run ---- */
 
-void failed_checks_note_dry_run(struct rpc *rpc, json_t *rows)
+void failed_checks_note_dry_run(struct rpc *rpc, int64_t plan, json_t *rows)
 {
-    _cleanup_free_ char *text = json_take_text(
-        json_pack("{s:I, s:O}", "time_ms", (json_int_t)clock_wall_ms(), "rows", rows));
+    _cleanup_free_ char *text = json_take_text(json_pack("{s:I, s:I, s:O}", "time_ms",
+        (json_int_t)clock_wall_ms(), "plan", (json_int_t)plan, "rows", rows));
 
     (void)rpc_call(rpc, V3_WRITE, "/kv/txn",
         json_pack("{s:[o]}", "success",
@@ -198,7 +198,7 @@ void failed_checks_show_dry_run(struct rpc *rpc, const struct fleet *fleet, cons
                     v3_text(row, "service")));
         }
     }
-    failed_checks_fetch(rpc, fleet, rows);
+    failed_checks_fetch(rpc, fleet, v3_int(note, "plan"), rows);
     title = xasprintf("\nA plan has failed %s ago.\n",
         text_age((int64_t)(clock_wall_ms() - v3_uint(note, "time_ms"))).text);
     print_with_title(rows, title);

@@ -194,6 +194,7 @@ const struct plan_host *plan_answers_take(struct plan_answers *a, struct plan_wa
         plan_answer_deinit(&answer);
         return NULL;
     }
+    a->number = number;
     plan_wait_take(wait, h, answer, clock_boot_ms());
     return h;
 }

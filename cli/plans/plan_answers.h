@@ -12,6 +12,7 @@
 struct plan_answers {
     struct plan_host *hosts;
     size_t n;
+    int64_t number;        /* of the plan; 0 until a host has answered */
     struct name_set names; /* each name has the position of its host in `hosts` */
     /* If has_scopes is set, the plan asks only the services with keys in these scopes.
      * Otherwise it asks all services, and the set is empty. */

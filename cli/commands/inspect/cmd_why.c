@@ -332,7 +332,8 @@ static int explain_hosts(struct cli *cli, const struct args *args)
     _cleanup_err_ struct err e = {0};
     _cleanup_fleet_ struct fleet fleet = {0};
     json_auto_t *rows = json_array(), *questions = json_object(), *jobs = NULL;
-    struct inquiry x = {args_has(args, FLAG_OF_PLAN), 0, rows, questions, 0};
+    struct inquiry x = {
+        .is_of_plan = args_has(args, FLAG_OF_PLAN), .rows = rows, .questions = questions};
     const char *pattern = args->n_words > 0 ? args->words[0] : NULL;
     int r = x.is_of_plan && args->n_words < 2
         ? err_set(&e, -EINVAL, "--plan needs HOST and SERVICE, as the plan has named them")

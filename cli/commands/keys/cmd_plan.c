@@ -272,7 +272,7 @@ static void show_failed_checks(struct cli *cli, const struct plan *p)
     _cleanup_err_ struct err e = {0};
 
     if (json_array_size(rows) > 0 && fleet_read(cli, NULL, &fleet, &e) == 0) {
-        failed_checks_fetch(cli->rpc, &fleet, rows);
+        failed_checks_fetch(cli->rpc, &fleet, p->answers.number, rows);
         failed_checks_print(rows);
     }
 }

@@ -38,6 +38,9 @@ class Proxy:
     def url(self):
         return f"http://127.0.0.1:{self.port}"
 
+    def connect(self):
+        return socket.create_connection(("127.0.0.1", self.target_port))
+
     def accept(self):
         while True:
             try:
@@ -48,7 +51,7 @@ class Proxy:
                 client.close()
                 continue
             try:
-                server = socket.create_connection(("127.0.0.1", self.target_port))
+                server = self.connect()
             except OSError:
                 client.close()
                 continue
@@ -56,6 +59,10 @@ class Proxy:
                 self.sockets |= {client, server}
             for a, b in ((client, server), (server, client)):
                 threading.Thread(target=self.pump, args=(a, b), daemon=True).start()
+
+    def hold(self, data):
+        if self.delayed is not None and self.delayed in data:
+            self.released.wait()
 
     def pump(self, source, sink):
         try:
@@ -65,8 +72,7 @@ class Proxy:
                     break
                 if self.bytes_per_s:
                     time.sleep(len(data) / self.bytes_per_s)
-                if self.delayed is not None and self.delayed in data:
-                    self.released.wait()
+                self.hold(data)
                 muted = self.silenced is not None and self.silenced in data
                 if not muted and not self.silent.is_set():
                     sink.sendall(data.replace(*self.replaced))
