@@ -112,6 +112,12 @@ static void print_with_title(const json_t *rows, const char *title)
 void failed_checks_print(const json_t *rows)
 {
     print_with_title(rows, "");
+    v3_for_each (row, rows) {
+        if (v3_text(row, "output")[0] == '\0' && v3_text(row, "note")[0] != '\0') {
+            text_printf(stdout, "%s: the output of the check of %s is missing: %s\n",
+                v3_text(row, "host"), v3_text(row, "service"), v3_text(row, "note"));
+        }
+    }
 }
 
 static void append_warnings(

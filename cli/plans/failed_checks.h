@@ -15,7 +15,7 @@ json_t *failed_checks_list_warned(const struct plan_answers *answers);
  * A colleague's plan may have run the same checks meanwhile. Its output must not be printed or
  * published in place of ours, so the question names the number of our plan. */
 void failed_checks_fetch(struct rpc *rpc, const struct fleet *fleet, int64_t plan, json_t *rows);
-/* Prints equal outputs once. */
+/* Prints equal outputs once, and then the reason for each missing output. */
 void failed_checks_print(const json_t *rows);
 /* Appends a warning for each line of the outputs, with its service and its hosts. */
 void failed_checks_as_warnings(const json_t *rows, struct diagnostics *out);

@@ -1,6 +1,5 @@
 """A command asks for the output of a failed check after its plan has ended. A colleague's plan may come in between."""
 
-import json
 import pathlib
 import socket
 import subprocess
@@ -81,6 +80,6 @@ class RivalOutputs(unittest.TestCase):
 
     def test_a_dry_run_says_that_its_output_is_gone(self):
         self.start()
-        outputs = json.loads(self.apply_beside_rival("--dry-run", "-o", "json"))["plan"]["outputs"]
-        self.assertEqual([row.get("output") for row in outputs], [None])
-        self.assertIn("later plan", outputs[0]["note"])
+        printed = self.apply_beside_rival("--dry-run")
+        self.assertNotIn("line of the rival", printed)
+        self.assertRegex(printed, "a: the output of the check of app is missing: .*later plan")
