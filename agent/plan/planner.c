@@ -178,7 +178,13 @@ static void take_line(
     if (diff.len > 0 || has_output || line.reason.left_out.n > 0) {
         fill_mask(p, &mask);
     }
-    why_note_plan(p->env.why, s, &r->question, &mask);
+    /* Unless a check of this plan has written the output file, it is from an earlier plan. It may
+     * then quote secrets that only that plan could mask. */
+    if (line.reason.output_path != nullptr || line.reason.left_out.n > 0) {
+        why_note_plan(p->env.why, s, &r->question, &mask);
+    } else {
+        why_note_no_output(p->env.why, s, r->question.number);
+    }
     if (s->reports_output) {
         mask_apply(&mask, bytes_str(line.reason.cause), &note);
         line.reason.cause = strbuf_cstr(&note);

@@ -147,6 +147,15 @@ void why_note_plan(
     }
 }
 
+void why_note_no_output(struct why *w, const struct service *s, int64_t plan)
+{
+    struct output *o = find_kept(&w->plans, s->name);
+
+    if (o != nullptr && o->plan != plan) {
+        output_clear(o);
+    }
+}
+
 void why_note_turn(struct why *w, const struct service *s, int64_t apply, struct bytes masked)
 {
     keep(&w->applies, s, apply, masked);

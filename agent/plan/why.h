@@ -16,9 +16,11 @@ struct why *why_new(
 struct why *why_free(struct why *w);
 /* PLAN_OPEN has a new value with this revision: answers if the request names this host. */
 void why_ask(struct why *w, int64_t revision, const struct why_request *request);
-/* A plan has tried s: keeps the output of a failed check. */
+/* A check of s has left an output in this plan: masks it, and keeps it. */
 void why_note_plan(
     struct why *w, const struct service *s, const struct plan_question *plan, struct mask *mask);
+/* A plan has tried s without such an output: forgets the output of an earlier plan. */
+void why_note_no_output(struct why *w, const struct service *s, int64_t plan);
 /* s has failed in the apply with this plan. */
 void why_note_turn(struct why *w, const struct service *s, int64_t apply, struct bytes masked);
 

@@ -104,6 +104,19 @@ class AllChecks(unittest.TestCase):
         self.assertNotIn(PASSWORD, warnings[0])
         self.assertIn("deprecated cipher", lab.run("plan", "put", "/tls/cert", "deprecated cipher").split("says")[1])
 
+    def test_a_silent_failure_does_not_inherit_the_output_of_an_earlier_plan(self):
+        lab = self.lab
+        lab.write({"site.conf": "secret = /db/\n", **self.checked(f"! grep weak {self.host.dir}/proxy && grep -q good {self.cert}")})
+        lab.apply()
+        lab.write({"web/templates/proxy": 'weak {{value "/db/password"}}\n'})
+        conf = (lab.site / "web/conf.d/proxy.conf").read_text(encoding="utf-8")
+        lab.make_private("proxy")
+        self.assertIn("weak (secret)", lab.apply(*secrets(lab, f"db/password: {PASSWORD}\n"), code=REFUSED))
+        lab.write({"web/templates/proxy": "proxy\n", "web/conf.d/proxy.conf": conf, "values.yaml": "web/a: one\ntls/cert: wrong\n"})
+        self.assertIn("the check of proxy passes with the present files", lab.apply(code=REFUSED))
+        for words in ["why"], ["why", "--plan", "a", "proxy"]:
+            self.assertNotIn("weak", lab.run(*words, code=(0, 1)))
+
     def test_the_messages_of_a_host_get_their_source_lines(self):
         lab = self.lab
         loop = '{{range getvs "/web/names/*"}}{{default 5 (value "/web/weight")}}{{end}}'
