@@ -289,7 +289,7 @@ static void show_failed_checks(struct apply *a)
     }
     open_plan_end(&a->plan);
     if (a->options.is_dry_run) {
-        failed_checks_note_dry_run(a->cli->rpc, a->answers.number, rows);
+        failed_checks_note_dry_run(a->cli->rpc, rows);
     }
     failed_checks_fetch(a->cli->rpc, &a->store.fleet, a->answers.number, rows);
     (void)json_object_set(a->result.plan, "outputs", rows);

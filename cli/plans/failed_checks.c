@@ -165,10 +165,10 @@ void failed_checks_as_warnings(const json_t *rows, struct diagnostics *out)
 
 /* ---- the last dry run ---- */
 
-void failed_checks_note_dry_run(struct rpc *rpc, int64_t plan, json_t *rows)
+void failed_checks_note_dry_run(struct rpc *rpc, json_t *rows)
 {
-    _cleanup_free_ char *text = json_take_text(json_pack("{s:I, s:I, s:O}", "time_ms",
-        (json_int_t)clock_wall_ms(), "plan", (json_int_t)plan, "rows", rows));
+    _cleanup_free_ char *text = json_take_text(
+        json_pack("{s:I, s:O}", "time_ms", (json_int_t)clock_wall_ms(), "rows", rows));
 
     (void)rpc_call(rpc, V3_WRITE, "/kv/txn",
         json_pack("{s:[o]}", "success",
@@ -204,7 +204,7 @@ void failed_checks_show_dry_run(struct rpc *rpc, const struct fleet *fleet, cons
                     v3_text(row, "service")));
         }
     }
-    failed_checks_fetch(rpc, fleet, v3_int(note, "plan"), rows);
+    failed_checks_fetch(rpc, fleet, 0, rows);
     title = xasprintf("\nA plan has failed %s ago.\n",
         text_age((int64_t)(clock_wall_ms() - v3_uint(note, "time_ms"))).text);
     print_with_title(rows, title);

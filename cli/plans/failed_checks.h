@@ -13,7 +13,8 @@ json_t *failed_checks_list_warned(const struct plan_answers *answers);
  * since the plan's table has a command to repeat the question.
  *
  * A colleague's plan may have run the same checks meanwhile. Its output must not be printed or
- * published in place of ours, so the question names the number of our plan. */
+ * published in place of ours, so the question names the number of our plan. With 0, it asks
+ * for the newest output. */
 void failed_checks_fetch(struct rpc *rpc, const struct fleet *fleet, int64_t plan, json_t *rows);
 /* Prints equal outputs once, and then the reason for each missing output. */
 void failed_checks_print(const json_t *rows);
@@ -22,7 +23,7 @@ void failed_checks_as_warnings(const json_t *rows, struct diagnostics *out);
 
 /* A dry run has no entry in the log of the site, so this notes its rows for `decree why`. Call it
  * before they have outputs. */
-void failed_checks_note_dry_run(struct rpc *rpc, int64_t plan, json_t *rows);
+void failed_checks_note_dry_run(struct rpc *rpc, json_t *rows);
 /* Fetches and prints them, unless a version was written since. service may be NULL. */
 void failed_checks_show_dry_run(struct rpc *rpc, const struct fleet *fleet, const char *service);
 
